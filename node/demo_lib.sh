@@ -267,7 +267,7 @@ The demo is still running ($victim is down). Things to try:
    export SYNODCTL_ENDPOINT=$(endpoints)
    export PATH=$bin/ctl:$bin:\$PATH
    $(page_address)            the console (read-only)
-   synodctl page token                a login link for the console
+   synodctl console token                a login link for the console
    synodctl status                    cluster health and next steps
    synodctl sync show stock           the tables and tasks of the sync
    synodctl conflict list             conflicts and how they were resolved

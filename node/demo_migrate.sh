@@ -136,7 +136,7 @@ retire() {
 	writer=
 	wait_for 60 "equal customers" are_equal customer
 	wait_for 60 "equal payments" are_equal payment
-	show_ctl 0 reconcile run nightly
+	show_ctl 0 verify run nightly
 	written=$(n_payments shop) arrived=$(n_payments dwh)
 	twice=$(sql dwh "SELECT count(*) - count(DISTINCT id) FROM audit")
 	say "     payments written $written · arrived $arrived · lost $((written - arrived)) · written twice $twice"

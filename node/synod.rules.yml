@@ -465,7 +465,7 @@ groups:
           summary: >-
             rows of table {{ $labels.table }} of {{ $labels.sync }} differ
             between the sides: {{ $value }}
-          runbook: synodctl reconcile report {{ $labels.sync }}
+          runbook: synodctl verify report {{ $labels.sync }}
       # A table has no interval while it is paused, loading or not scheduled.
       - alert: SynodReconcileOverdue
         expr: >-
@@ -478,7 +478,7 @@ groups:
           summary: >-
             tables of {{ $labels.sync }} not verified for twice their interval:
             {{ $value }}
-          runbook: synodctl reconcile status {{ $labels.sync }}
+          runbook: synodctl verify status {{ $labels.sync }}
       - alert: SynodConflictsOpen
         expr: max by (cluster, sync) (synod_conflicts_open) > 0
         for: 1h

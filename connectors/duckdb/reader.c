@@ -79,8 +79,8 @@ int mart_reader_open(const struct connector_target *t,
 		rc = err_set(
 			e, ERR_REFUSED,
 			"DuckDB file %.200s is not on this host, which runs the comparison; "
-			"run sync compare on the node that writes the file, "
-			"and for verification move the capture there: synodctl sync move SOURCE/capture --to NODE",
+			"run `verify paused` on the node that writes the file, "
+			"and for `verify run` move the capture there: synodctl sync move SOURCE/capture --to NODE",
 			h->duck.path);
 	if (rc == 0 && (rc = warehouse_read_options(&o, &settings, e)) == 0) {
 		h->mirror =
@@ -409,7 +409,7 @@ static int check_keys(struct reader_handle *h, const struct reader_sink *sink,
 
 	if (rc)
 		return rc;
-	/* `reconcile diff` looks for duplicates itself. */
+	/* `verify diff` looks for duplicates itself. */
 	if (t->refuses_null_keys)
 		return h->n_null_keys ? connector_null_key(t, e) : 0;
 	if (h->n_duplicate_keys)

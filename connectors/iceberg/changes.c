@@ -336,7 +336,7 @@ static int judge_missing(const struct converted_row *row, struct err *e)
 	return err_set(
 		e, ERR_DATA,
 		"the row to update does not exist, and the change lacks some of its values; "
-		"copy it with synodctl reconcile repair");
+		"copy it with synodctl repair run");
 }
 
 static int write_row(struct run_work *w, const struct converted_row *row,

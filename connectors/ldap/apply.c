@@ -297,7 +297,7 @@ static int confess(struct apply_handle *h, const struct apply_row *row,
 	return err_set(
 		e, first.code,
 		"%.150s, and a delayed write could not be recorded (%.200s); "
-		"it may have overwritten newer data, so run synodctl sync compare",
+		"it may have overwritten newer data, so run synodctl verify run",
 		first.text, why.text);
 }
 

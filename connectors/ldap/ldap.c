@@ -380,7 +380,7 @@ static void tell_promises(struct checked *k)
 		"if a node freezes or is cut off during a write, "
 		"that write can arrive after those of the node that took over; "
 		"Synod repairs this, "
-		"but in rare cases only synodctl sync compare detects it (docs/connectors/ldap.md)");
+		"but in rare cases only synodctl verify run detects it (docs/connectors/ldap.md)");
 	if (!k->look->d.is_active)
 		promise(k,
 			"a renamed or moved entry loses the group memberships that Synod did not grant, "

@@ -572,7 +572,7 @@ int row_write(struct refer *r, const struct entry_shape *s,
 			       : err_set(e, ERR_DATA,
 					 "the row has no entry in the directory, "
 					 "and the change has too few columns to create one; "
-					 "discard this dead letter, then run synodctl reconcile repair");
+					 "discard this dead letter, then run synodctl repair run");
 	rc = take_cells(&w, row, e);
 	return rc ? rc : put(&w, row, e);
 }

@@ -277,7 +277,7 @@ static int add_row(struct search_batch *b, const struct apply_row *rows,
 		if (skip_without_document(b, &w))
 			return 0;
 		w.why = "the update omits unchanged values, and the index has no document to take them from; "
-			"discard the dead letter and run synodctl reconcile repair";
+			"discard the dead letter and run synodctl repair run";
 	} else if (put_document(b, &w, previous, &why)) {
 		w.why = arena_strdup(&b->arena, why.text);
 	} else if (!w.id.len) {

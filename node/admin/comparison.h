@@ -1,6 +1,6 @@
 /* Comparison: database reads that a client polls for, each on a thread of its
- * own: `sync compare`, the values of a page of `reconcile report` (both by
- * node/diff/differ.h), `reconcile diff` (node/diff/diff.h), or `shadow report`
+ * own: `verify paused`, the values of a page of `verify report` (both by
+ * node/diff/differ.h), `verify diff` (node/diff/diff.h), or `shadow report`
  * (node/diff/shadow.h). It is cancelled when nobody has polled for
  * LIMIT_COMPARE_QUIET_MS. Loop thread. */
 #ifndef NODE_ADMIN_COMPARISON_H

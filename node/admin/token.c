@@ -247,7 +247,7 @@ static void sign_in(struct admin *admin, struct door_request *request,
 	if (c->kind != CALLER_OIDC) {
 		admin_refuse(request, ERR_PERMISSION,
 			     "only single sign-on can start a session",
-			     "synodctl page token");
+			     "synodctl console token");
 		return;
 	}
 	memcpy(b.name, c->name, sizeof b.name);

@@ -62,8 +62,8 @@ static const struct config_field admin_fields[] = {
 	{.name = "roles",
 	 .kind = FIELD_WORD,
 	 .doc = "Whether a caller without a role may run every command (`optional`) or none (`required`). "
-		"With `auto`, users need a role unless release 0.3.0 or earlier founded the cluster; "
-		"node certificates and plain TCP need none. Reloadable.",
+		"With `auto`, users need a role, but node certificates and plain TCP need none. "
+		"An upgraded cluster may keep its earlier behavior (docs/operations/upgrade.md). Reloadable.",
 	 .preset = "auto",
 	 .words = needs,
 	 .offset = offsetof(struct node_admin, roles)},
@@ -107,7 +107,7 @@ static const struct config_field page_fields[] = {
 	{.name = "listen",
 	 .kind = FIELD_ADDRESS,
 	 .doc = "The address of the console and the HTTP API. "
-		"Port 0 picks a free port, which `synodctl page token` shows. "
+		"Port 0 picks a free port, which `synodctl console token` shows. "
 		"Default: disabled.",
 	 .offset = offsetof(struct node_http, listen),
 	 .min = 0,
@@ -377,7 +377,7 @@ static const struct config_field node_fields[] = {
 	 .fields = http_fields},
 	{.name = "page",
 	 .kind = FIELD_BLOCK,
-	 .doc = "The console. `synodctl page token` prints a login link.",
+	 .doc = "The console. `synodctl console token` prints a login link.",
 	 .offset = offsetof(struct node_config, page),
 	 .fields = page_fields},
 	{.name = "oidc",

@@ -184,7 +184,7 @@ unsigned auth_identify(struct auth *a, const char *token,
 		rc = err_set(
 			e, ERR_IDENTITY,
 			"the token is not valid, has expired or belongs to another node; "
-			"get a new link with `synodctl page token`, "
+			"get a new link with `synodctl console token`, "
 			"or a token for all nodes with `synodctl token create`");
 	if (rc)
 		return auth_status_of(rc);

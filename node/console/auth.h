@@ -1,5 +1,5 @@
 /* Auth: turns the bearer token of an HTTP request into a caller. The token is
- * one of `page token` (tokens.h), an API token or console session
+ * one of `console token` (tokens.h), an API token or console session
  * (cluster/core/security/bearer.h), or a JWT of the OpenID provider
  * (node/oidc/oidc.h).
  *

@@ -26,7 +26,7 @@ const struct commands_block commands_blocks[] = {
 };
 
 /* Never one that names a file of the node or an endpoint, that waits for Ctrl-C
- * (--watch, --follow, --wait, sync compare), or that gives a token. `file` can
+ * (--watch, --follow, --wait, verify paused), or that gives a token. `file` can
  * only be "-". */
 const struct commands_allowed commands_allowed[] = {
 	{"status", ""},

@@ -160,5 +160,5 @@ http_filter_check(const struct http_filter_policy *house,
 		word.is_v1 && !is_ours
 			? "the API requires the header Authorization: Bearer TOKEN; "
 			  "create a token with `synodctl token create`"
-			: "the console requires a token: open the link that `synodctl page token` prints");
+			: "the console requires a token: open the link that `synodctl console token` prints");
 }

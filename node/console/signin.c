@@ -337,7 +337,7 @@ static unsigned start_session(struct signin *s, const struct signin_request *r,
 		return rc ? auth_status_of(rc) : 0;
 	err_set(e, why.code,
 		"could not store the session: %.380s; "
-		"try again, or get a link with `synodctl page token`, which needs no leader",
+		"try again, or get a link with `synodctl console token`, which needs no leader",
 		why.text);
 	return MHD_HTTP_SERVICE_UNAVAILABLE;
 }

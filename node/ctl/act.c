@@ -68,7 +68,7 @@ void act_preview_resume(struct ctl *c, const char *sync, const char *table)
 	else if (rc == ERR_TIMEOUT || rc == ERR_UNKNOWN_FATE)
 		ctl_note(c,
 			 "the rows that will be replaced could not be counted "
-			 "in time; see synodctl reconcile journal afterward");
+			 "in time; see synodctl repair journal afterward");
 	link_answer_clear(&answer);
 }
 

@@ -255,7 +255,7 @@ static int judge_round(struct cutover *x, bool is_quiet)
 	char hint[TEXT_BYTES] = "";
 	int rc = 0;
 
-	phrase_add(hint, sizeof hint, "synodctl sync compare %s",
+	phrase_add(hint, sizeof hint, "synodctl verify run %s",
 		   SHELL_Q(x->body.sync));
 	for (size_t i = 0; rc == 0 && i < r->n_tables; i++) {
 		const Synod__Admin__CompareTable *t = r->tables[i];

@@ -369,8 +369,9 @@ static void check_one_sync(struct doctor *d, const Synod__Admin__SyncInfo *s)
 		put_check(d, check, HEALTH_WARN, "stopped", "synodctl status");
 		return;
 	}
-	put_found(d, check, "%s, %zu task%s, %zu table%s", s->state, s->n_tasks,
-		  phrase_s(s->n_tasks), s->n_tables, phrase_s(s->n_tables));
+	put_found(d, check, "%s, %zu task%s, %zu table%s",
+		  output_state_word(s->state), s->n_tasks, phrase_s(s->n_tasks),
+		  s->n_tables, phrase_s(s->n_tables));
 }
 
 static void check_verification(struct doctor *d,
@@ -383,7 +384,7 @@ static void check_verification(struct doctor *d,
 		!sync_mode_is_shadow(s);
 
 	snprintf(check, sizeof check, "verification %s", s->name);
-	snprintf(next, sizeof next, "synodctl reconcile status %s",
+	snprintf(next, sizeof next, "synodctl verify status %s",
 		 SHELL_Q(s->name));
 	if (text[0])
 		put_check(d, check, differs ? HEALTH_WARN : HEALTH_OK, text,

@@ -271,10 +271,10 @@ const struct ctl_command command_gap_list = {
 		"position, for example because the slot or binary log is gone, "
 		"the server was restored or the file was replaced. Synod never "
 		"skips the missing changes silently. STATE is gap until "
-		"capture restarts, `" WORK_STATE_HEALING
-		"` while the tables are being "
-		"resynchronized, and `" WORK_STATE_HEALED
-		"` afterwards. It is resent if a "
+		"capture restarts, then resynchronizing, and finally resynchronized "
+		"(`" WORK_STATE_HEALING "` and `" WORK_STATE_HEALED
+		"` in JSON and tsv). "
+		"It is resent if a "
 		"target cannot be compared and may have missed deletes. The "
 		"newest gap of a connection is incomplete while one of its "
 		"syncs has dead letters or differing rows. ROWS is the number "

@@ -174,7 +174,7 @@ static void put_optional_settings(struct setup *s, FILE *out)
 	if (!s->moved_dir ||
 	    config_settings_place(&s->move.old.settings, "page").line == 0)
 		(void)fputs("# Console. Port 0 picks a free port; "
-			    "synodctl page token prints the link.\n"
+			    "synodctl console token prints the link.\n"
 			    "page:\n"
 			    "  listen: 127.0.0.1:0\n",
 			    out);

@@ -138,9 +138,7 @@ const struct ctl_command command_node_transfer_leader = {
 	.verb = "transfer-leader",
 	.args = "",
 	.summary = "transfer leadership to another member",
-	.detail = "A follower forwards the request to the leader. During an "
-		  "upgrade from an older release, the leader must be among the "
-		  "endpoints.",
+	.detail = "A follower forwards the request to the leader.",
 	.flags = transfer_flags,
 	.examples = {"synodctl node transfer-leader",
 		     "synodctl node transfer-leader --to n2 --yes"},

@@ -68,7 +68,7 @@ struct ctl_options {
 	bool is_quiet, is_verbose, no_headers, is_yes, is_help, is_version;
 	int64_t timeout_ms;
 	bool is_follow, has_exit_code, is_revealing;
-	bool is_local;    /* reconcile diff */
+	bool is_local;    /* verify diff */
 	int64_t watch_ms; /* 0: once */
 	const char *to, *file;
 	const char *head;                             /* audit verify */
@@ -103,7 +103,7 @@ struct ctl_options {
 	bool no_add;                     /* node set */
 	const char *ring;                /* backup verify */
 	bool is_brief;                   /* schema pending */
-	bool is_dry_run;                 /* reconcile repair, undo */
+	bool is_dry_run;                 /* repair run, undo */
 	bool is_unpin;                   /* sync move */
 	bool is_undo;                    /* link remove */
 	bool is_yaml;                    /* connection schema */

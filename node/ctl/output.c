@@ -103,6 +103,13 @@ static void table_begin(struct output *o)
 	}
 }
 
+const char *output_state_word(const char *state)
+{
+	if (strcmp(state, "healing") == 0)
+		return "resynchronizing";
+	return strcmp(state, "healed") == 0 ? "resynchronized" : state;
+}
+
 static const char *color_of(const char *word)
 {
 	static const struct {
@@ -189,9 +196,12 @@ static void table_cell(struct output *o, struct libscols_line *line,
 		output_put_shown(column, cell->number, buf);
 		text = buf;
 	}
-	set_cell_text(line, position, text);
+	const bool is_state = column->flags & COLUMN_IS_STATE;
+
+	set_cell_text(line, position,
+		      is_state ? output_state_word(text) : text);
 	const char *color = color_of(text);
-	if (o->has_color && color && column->flags & COLUMN_IS_STATE)
+	if (o->has_color && color && is_state)
 		scols_cell_set_color(scols_line_get_cell(line, position),
 				     color);
 	free(joined);

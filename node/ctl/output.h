@@ -107,6 +107,8 @@ struct output {
 void output_init(struct output *o, FILE *file);
 void output_clear(struct output *o);
 bool output_is_table(const struct output *o); /* table or wide */
+/* Returns the word that people read for a state. Programs get the state. */
+const char *output_state_word(const char *state);
 /* table, wide or tsv: a text of many lines is written as it is, not as a row.
  */
 bool output_takes_text(const struct output *o);

@@ -54,9 +54,9 @@ const struct ctl_command command_sync_list = {
 		  "in the target. NODES are the nodes that run its tasks, "
 		  "CONFLICTS is the number of open conflicts that need a "
 		  "manual decision, and DLQ the number of dead letters. STATE "
-		  "is loading during the initial load, `" WORK_STATE_HEALING
-		  "` while tables "
-		  "are being resynchronized after a lost replication position, "
+		  "is loading during the initial load, resynchronizing "
+		  "(`" WORK_STATE_HEALING "` in JSON and tsv) "
+		  "after a lost replication position, "
 		  "gap until that resynchronization can proceed, and shadow "
 		  "while "
 		  "changes are only checked and not written.",
@@ -159,7 +159,7 @@ static void put_batches_aside(struct output *o,
 static void put_sync_head(FILE *out, const Synod__Admin__SyncInfo *s)
 {
 	fprintf(out, "sync     %s   %s   %s\n", s->name, s->sides,
-		sync_mode_state(s));
+		output_state_word(sync_mode_state(s)));
 	sync_mode_put_head(out, s);
 	if (s->is_two_way)
 		fprintf(out,

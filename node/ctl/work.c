@@ -264,7 +264,8 @@ SHAPE(table, work_table_columns);
 const size_t work_n_table_columns = N_OF(work_table_columns);
 
 /* "berlin: loading: about 120000 of 800000 rows", a line a source. */
-static char *progress_lines(const Synod__Admin__TableInfo *table)
+static char *progress_lines(const struct output *o,
+			    const Synod__Admin__TableInfo *table)
 {
 	char text[WORK_PROGRESS_MAX];
 	char *lines = NULL;
@@ -275,7 +276,9 @@ static char *progress_lines(const Synod__Admin__TableInfo *table)
 		const Synod__Admin__TableProgress *p = table->progress[i];
 		work_put_progress(p, text);
 		fprintf(out, "%s%s: %s: %s", i > 0 ? "\n" : "", p->connection,
-			p->state, text);
+			output_is_table(o) ? output_state_word(p->state)
+					   : p->state,
+			text);
 	}
 	fclose(out);
 	return lines;
@@ -302,7 +305,7 @@ void work_table_row(struct output *o, const Synod__Admin__TableInfo *table)
 {
 	char *sides = phrase_join(table->sides, table->n_sides, "\n");
 	char *fields = phrase_join(table->fields, table->n_fields, "\n");
-	char *progress = progress_lines(table);
+	char *progress = progress_lines(o, table);
 	char *held = phrase_join(table->held_on, table->n_held_on, "\n");
 	const Synod__Admin__TableProgress sum = sum_of(table);
 	bool has_any = table->n_progress > 0;

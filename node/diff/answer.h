@@ -1,4 +1,4 @@
-/* Answer: the results of a diff in the messages that `reconcile report` prints.
+/* Answer: the results of a diff in the messages that `verify report` prints.
  * They live in the arena, and borrow from the differ and the plan. */
 #ifndef NODE_DIFF_ANSWER_H
 #define NODE_DIFF_ANSWER_H

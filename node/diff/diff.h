@@ -1,5 +1,5 @@
 /* Diff: compares the tables of a definition file that is never applied
- * (`reconcile diff`). It compiles the file and reads the tables on a worker,
+ * (`verify diff`). It compiles the file and reads the tables on a worker,
  * and writes nothing. A node and synodctl run the same code.
  *
  * One owner thread, which never blocks here, except in diff_free. */

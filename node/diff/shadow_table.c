@@ -162,7 +162,7 @@ static int check_captured(const struct shadow_table *t, struct err *e)
 	if (capture_mask_is_used(t->sides[SHADOW_SOURCE]))
 		return err_set(e, ERR_INVALID,
 			       "the table is masked at capture; "
-			       "compare it with synodctl reconcile diff");
+			       "compare it with synodctl verify diff");
 	if (job->ports.is_paused(job->ports.ctx, job->sync_id,
 				 t->definition.id))
 		return err_set(
@@ -299,7 +299,7 @@ static int step_keyless(struct shadow_table *t, int64_t *wait_us, struct err *e)
 	return err_set(
 		e, ERR_INVALID,
 		"the table has no key, so its rows have no history; "
-		"compare it with synodctl reconcile diff while the source is idle");
+		"compare it with synodctl verify diff while the source is idle");
 }
 
 static int step_compare(struct shadow_table *t, struct shadow_page *page,

@@ -321,7 +321,7 @@ static char *advise_on_stale(const struct erase_side *s, bool is_reference)
 			s->w->id);
 	return erase_text(s->w,
 			  "these rows differ between the sides; "
-			  "see synodctl reconcile run %s",
+			  "see synodctl verify run %s",
 			  s->table->entry->sync->name);
 }
 

@@ -1,4 +1,4 @@
-/* synodctl reconcile run, status and report over real databases: a replica is
+/* synodctl verify run, status and report over real databases: a replica is
  * edited by hand, and commands, health and metrics name what differs. */
 #include <stdlib.h>
 #include <string.h>
@@ -110,7 +110,7 @@ static void test_edits_of_a_replica_are_reported(void **state)
 			 "table=\"public.person\",kind=\"changed\"}",
 			 NODES * INT64_C(2));
 	must_print(&r, "status --exit-code", UNHEALTHY,
-		   "next     synodctl reconcile report pair");
+		   "next     synodctl verify report pair");
 	must_print(&r, "reconcile status -o csv", EQUAL, ",1204,1201,1,2,");
 	check_compare_withholds(&r);
 	/* The result is replicated, and another node reads the values. */

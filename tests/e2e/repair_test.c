@@ -1,4 +1,4 @@
-/* synodctl reconcile repair, journal and undo, and `repair: auto`, over real
+/* synodctl repair run, journal and undo, and `repair: auto`, over real
  * databases. */
 #include <inttypes.h>
 #include <stdio.h>
@@ -58,7 +58,7 @@ static uint64_t repair(struct rig *r, const char *flags)
 	char words[128];
 
 	(void)snprintf(words, sizeof words, "repair pair --yes %s", flags);
-	return expect(r, words, DONE, "synodctl reconcile undo ");
+	return expect(r, words, DONE, "synodctl repair undo ");
 }
 
 /* Rows 1 to n_rows with n = 1, on both sides. */

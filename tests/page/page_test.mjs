@@ -136,7 +136,7 @@ step('who may not has no button, and is told which role may', async rig => {
 
   for (const path of ['syncs', 'conflicts', 'dead-letters', 'changes']) {
     await go(viewer, path);
-    await sees(viewer, `#page-${path}`, /requires the operator role.*synodctl page token/);
+    await sees(viewer, `#page-${path}`, /requires the operator role.*synodctl console token/);
     assert.equal(await viewer.locator('main button:not(.quiet)').count(), 0);
     assert.doesNotMatch(await viewer.locator('main').textContent(), /A-1001/);
   }

@@ -316,7 +316,7 @@ class ShadowReport(Story):
         self.assertEqual(len(self.summary["tables"]), 1)
         done = self.cluster.run("shadow", "report", "s", "--table", "whole")
         self.assertEqual(done.returncode, 2, done.stderr)
-        self.assertIn("reconcile run s", done.stderr)
+        self.assertIn("verify run s", done.stderr)
 
     def test_large_values_are_compared_by_fingerprint(self):
         self.create()

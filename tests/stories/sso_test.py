@@ -313,7 +313,7 @@ class SingleSignOn(Story):
         session = session_of(self.sign_in())
         self.cluster.kill("n2")
         self.cluster.kill("n3")
-        self.expect(self.sign_in(), 503, "synodctl page token")
+        self.expect(self.sign_in(), 503, "synodctl console token")
         self.assertEqual(self.who(session), ALICE)
         self.assertEqual(self.who(self.provider.jwt()), ALICE)
 

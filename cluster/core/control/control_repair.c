@@ -29,7 +29,7 @@ static void say_repair(struct control_turn *t, const struct repair_record *r,
 	else
 		control_say(t, &note,
 			    "sync %s: %s %" PRIu64 " %s, rows written: %" PRIu64
-			    "; synodctl reconcile journal %" PRIu64,
+			    "; synodctl repair journal %" PRIu64,
 			    sync->name, kind, r->id,
 			    r->problem[0] ? "stopped" : "finished", n_rows,
 			    r->id);
@@ -76,7 +76,7 @@ static void take_replaced(struct control_turn *t,
 
 	control_say(t, &note,
 		    "sync %s is overwriting or deleting rows in %s; "
-		    "see the old rows with synodctl reconcile journal %" PRIu64,
+		    "see the old rows with synodctl repair journal %" PRIu64,
 		    sync->name, note.about.connection, r.id);
 }
 

@@ -41,7 +41,7 @@ static void say_news(struct control_turn *t,
 	if (is_found)
 		control_say(t, &note,
 			    "%s: %" PRIu64
-			    " %s in table %s%s; synodctl reconcile report %s",
+			    " %s in table %s%s; synodctl verify report %s",
 			    note.about.sync, sum->n_rows,
 			    sum->n_rows == 1 ? "row differs" : "rows differ",
 			    note.about.table, others, note.about.sync);

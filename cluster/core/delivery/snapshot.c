@@ -129,7 +129,7 @@ const char *snapshot_refusal(const struct catalog_table *t, uint32_t target_id)
 		       "start a new snapshot if it is still needed";
 	if (t->is_two_way)
 		return "the table is bidirectional, so no side has the rows that the others must get; "
-		       "use `synodctl reconcile run` and `reconcile repair` instead";
+		       "use `synodctl verify run` and `repair run` instead";
 	if (keyless_is(t->table))
 		return "the table has no key by which to order its rows with concurrent changes; "
 		       "set its `key` in the definition, or remove the table from the sync and add it again";

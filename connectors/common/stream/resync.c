@@ -32,7 +32,7 @@ int resync_mark_table(struct position_table *t,
 		return err_set_about(
 			e, ERR_SCHEMA, name, NULL,
 			"table %s: changes were missed; "
-			"resume the table and run `synodctl reconcile repair SYNC` or `sync snapshot`, "
+			"resume the table and run `synodctl repair run SYNC` or `sync snapshot`, "
 			"or remove `load: none` from the sync and then resume it",
 			name);
 	}

@@ -331,7 +331,7 @@ static void report_journal(struct overwrites *o, const struct target_total *t)
 	else
 		line_add(o->plan, LINE_NOTE, what,
 			 "the repair journal keeps the old rows of %s; "
-			 "to put them back, see synodctl reconcile journal",
+			 "to put them back, see synodctl repair journal",
 			 name);
 	if (o->level >= LEVEL_JOURNAL && o->journal_bytes &&
 	    o->journal_bytes + t->bytes > o->journal_limit)
@@ -339,7 +339,7 @@ static void report_journal(struct overwrites *o, const struct target_total *t)
 			o->plan, LINE_WARNING, what,
 			"the old rows of %s will evict the oldest entries of the repair journal, "
 			"which then cannot be undone; "
-			"see synodctl reconcile journal",
+			"see synodctl repair journal",
 			name);
 }
 

@@ -20,14 +20,13 @@ static const struct {
 	[OVERDUE_DEAD_LETTERS] =
 		{"dead letter", AGE_DLQ, "dlq list",
 		 "then synodctl dlq replay ID, or dlq discard ID"},
-	[OVERDUE_REPAIRS] = {"unfinished repair", AGE_JOURNAL,
-			     "reconcile status",
+	[OVERDUE_REPAIRS] = {"unfinished repair", AGE_JOURNAL, "verify status",
 			     "a repair expires after it ends"},
-	[OVERDUE_UNDOS] = {"undone repair", AGE_JOURNAL, "reconcile repair",
+	[OVERDUE_UNDOS] = {"undone repair", AGE_JOURNAL, "repair run",
 			   "an undo is kept until the sides are equal again"},
 	[OVERDUE_DIFFERENCES] =
-		{"recorded difference", AGE_JOURNAL, "reconcile run",
-		 "then synodctl reconcile repair, if rows still differ"},
+		{"recorded difference", AGE_JOURNAL, "verify run",
+		 "then synodctl repair run, if rows still differ"},
 };
 
 struct retention_reading {

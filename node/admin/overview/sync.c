@@ -266,13 +266,13 @@ static char *decision_hint(struct overview_builder *o, uint32_t sync_id)
 		return overview_text(
 			o,
 			"synodctl sync resume %s --winner %s  "
-			"# the targets lose their newer rows; to list them: synodctl sync compare %s",
+			"# the targets lose their newer rows; to list them: synodctl verify paused %s",
 			SHELL_Q(sync->name), SHELL_Q(first),
 			SHELL_Q(sync->name));
 	return overview_text(
 		o,
 		"synodctl sync resume %s --merge  "
-		"# or --winner %s, or --winner %s; to list the rows: synodctl sync compare %s",
+		"# or --winner %s, or --winner %s; to list the rows: synodctl verify paused %s",
 		SHELL_Q(sync->name), SHELL_Q(first),
 		SHELL_Q(catalog_name(catalog, sync->connection_ids[1], "")),
 		SHELL_Q(sync->name));

@@ -89,7 +89,7 @@ static void refuse_comparison(struct admin *admin, struct door_request *request,
 	char hint[2 * LIMIT_NAME_BYTES + 96] = "synodctl sync list";
 
 	if (sync)
-		snprintf(hint, sizeof hint, "synodctl sync compare %s",
+		snprintf(hint, sizeof hint, "synodctl verify paused %s",
 			 sync->name);
 	if (c)
 		snprintf(hint, sizeof hint, "synodctl connection test %s",
@@ -233,7 +233,7 @@ const struct request_type request_compare = {
 		   .fields = "sync table"}},
 };
 
-/* -- reconcile diff -------------------------------------------------------- */
+/* -- verify diff -------------------------------------------------------- */
 static void admin_diff(struct admin *admin, struct door_request *request,
 		       const Synod__Admin__Request *asked)
 {

@@ -361,7 +361,7 @@ static void read_repair_answer(const struct kv *kv, void *ctx)
 	if (!repair_journal_get(kv, a->in->id, &r)) {
 		err_set(&a->e, ERR_NOTFOUND,
 			"repair %" PRIu64 " is not in the repair journal; "
-			"newer repairs may have evicted it (see synodctl reconcile journal)",
+			"newer repairs may have evicted it (see synodctl repair journal)",
 			a->in->id);
 		return;
 	}
@@ -381,7 +381,7 @@ static void read_repair_answer(const struct kv *kv, void *ctx)
 		err_set(&a->e, ERR_INVALID,
 			"%" PRIu64 " is itself an undo; to repeat the %s", r.id,
 			r.at_us ? "restore, run `synodctl restore`"
-				: "repair, run `synodctl reconcile repair`");
+				: "repair, run `synodctl repair run`");
 	else
 		repair_plan_undo(kv, a, &r);
 }
@@ -396,7 +396,7 @@ static void propose_repair(struct admin *admin, struct door_request *request,
 	if (a->n_table_ids == 0) {
 		admin_refuse(request, ERR_CHANGED,
 			     "the repair plan has no rows left to write",
-			     "synodctl reconcile status");
+			     "synodctl verify status");
 		return;
 	}
 	body.sync_id = a->sync->id;
@@ -410,7 +410,7 @@ static void propose_repair(struct admin *admin, struct door_request *request,
 		command_text(a->in->author[0] ? a->in->author : "unknown");
 	body.time_us = clock_wall_us(&admin->ground->clock);
 	admin_do(admin, request, &body.base, "started",
-		 "synodctl reconcile status");
+		 "synodctl verify status");
 }
 
 static bool find_repair_winner(struct admin *admin,
@@ -507,7 +507,7 @@ static void admin_repair(struct admin *admin, struct door_request *request,
 		admin_refuse(
 			request, ERR_INVALID,
 			"a repair requires a plan, and an undo requires a repair id; "
-			"get one with synodctl reconcile repair --dry-run, or from synodctl reconcile journal",
+			"get one with synodctl repair run --dry-run, or from synodctl repair journal",
 			NULL);
 		return;
 	}
@@ -519,12 +519,12 @@ static void admin_repair(struct admin *admin, struct door_request *request,
 	if (is_start && in->plan > a.body.applied_index)
 		err_set(&a.e, ERR_CHANGED,
 			"repair plan %" PRIu64 " does not exist on this node; "
-			"get a new plan with `synodctl reconcile repair --dry-run`",
+			"get a new plan with `synodctl repair run --dry-run`",
 			in->plan);
 	if (a.e.code)
 		admin_refuse(request, a.e.code, a.e.text,
-			     in->id ? "synodctl reconcile journal"
-				    : "synodctl reconcile status");
+			     in->id ? "synodctl repair journal"
+				    : "synodctl verify status");
 	else if (is_undo && a.body.repairs[0]->is_direct)
 		admin_put_back(admin, request, in);
 	else if (is_start || is_undo)

@@ -143,7 +143,7 @@ static void plan_table(const struct kv *kv, struct table_plan *p)
 	if (a->winner_id && !(v.result.sides & catalog_bit(a->winner_id)))
 		err_set(&a->e, ERR_CHANGED,
 			"table %s: %s was not included in the last verification; "
-			"run `synodctl reconcile run` again",
+			"run `synodctl verify run` again",
 			p->table->table->name, a->in->winner);
 	if (plan > a->body.plan)
 		a->body.plan = plan;

@@ -69,7 +69,7 @@ static bool find_restored_sync(struct admin *admin,
 	}
 	if (!a->sync)
 		admin_refuse_unknown(request, "table", table,
-				     "synodctl reconcile status");
+				     "synodctl verify status");
 	return a->sync != NULL;
 }
 
@@ -185,7 +185,7 @@ static void read_confirmed(const struct kv *kv, void *ctx)
 	if (a->n_table_ids == 0)
 		err_set(&a->e, ERR_CHANGED,
 			"restore %" PRIu64
-			" has no rows left to write; see synodctl reconcile journal %" PRIu64,
+			" has no rows left to write; see synodctl repair journal %" PRIu64,
 			r.id, r.id);
 	else if (a->n_unknown && r.is_plan && !a->in->skips_unknown)
 		err_set(&a->e, ERR_REFUSED,

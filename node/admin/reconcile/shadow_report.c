@@ -20,7 +20,7 @@ static bool is_anything_off(const struct comparison_wish *wish,
 		"sync %.100s is not in shadow mode, and no flag of %.200s is off, "
 		"so there is no old job to compare with",
 		sync->name, wish->table ? wish->table->name : "it");
-	(void)snprintf(hint, sizeof hint, "synodctl reconcile run %.*s",
+	(void)snprintf(hint, sizeof hint, "synodctl verify run %.*s",
 		       LIMIT_NAME_BYTES, sync->name);
 	admin_refuse(request, ERR_INVALID, text, hint);
 	return false;

@@ -277,7 +277,7 @@ static void answer_values(struct admin *admin, struct door_request *request,
 	if (s->is_done && (s->n_tables != 1 || (s->report->n && !p.table))) {
 		admin_refuse(request, ERR_CHANGED,
 			     "the definition of the table has changed",
-			     "synodctl reconcile status");
+			     "synodctl verify status");
 		return;
 	}
 	if (s->is_done && s->tables[0]->problem[0]) {
@@ -300,7 +300,7 @@ static void look_at_values(struct admin *admin, struct door_request *request,
 		admin_refuse(
 			request, ERR_NOTFOUND,
 			"the node has restarted, or this page of the report has expired",
-			"synodctl reconcile report");
+			"synodctl verify report");
 		return;
 	}
 	answer_values(admin, request, &s);
@@ -319,7 +319,7 @@ static void request_run(struct admin *admin, struct door_request *request,
 	body.sync_id = sync->id;
 	body.table_id = table ? table->id : 0;
 	admin_do(admin, request, &body.base, "verification has been requested",
-		 "synodctl reconcile status");
+		 "synodctl verify status");
 }
 
 static void admin_reconcile(struct admin *admin, struct door_request *request,

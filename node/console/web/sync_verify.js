@@ -18,7 +18,7 @@ function drawOutcome({ exit, out }) {
   return exit === EXIT.pending ? [badge('started', 'good'), ' The result appears in the list of tables.'] : undefined;
 }
 
-// Rows of `reconcile report` or `shadow report`.
+// Rows of `verify report` or `shadow report`.
 export function drawDifferences({ result, summary }, query) {
   const value = (side, text) => [muted(side), ' ', text !== null && el('code', {}, shownValue(text))];
   const rows = result.filter(row => row.key !== null).map((row, i) => ({ ...row, i }));

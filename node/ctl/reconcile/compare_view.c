@@ -1,4 +1,4 @@
-/* synodctl sync compare: a view of the comparison that `reconcile diff` runs,
+/* synodctl verify paused: a view of the comparison that `verify diff` runs,
  * for a sync of the cluster. The engine (node/diff/differ.h) and the polling
  * (diff_poller.h) are shared. This file has only the command's columns and
  * notes, on which scripts depend. */
@@ -194,7 +194,8 @@ static void note_problem(struct ctl *c, const Synod__Admin__SyncInfo *s)
 	if (strcmp(s->state, "paused") == 0)
 		ctl_note(c, "%s is %s", s->name, s->problem);
 	else
-		ctl_note(c, "%s is %s: %s", s->name, s->state, s->problem);
+		ctl_note(c, "%s is %s: %s", s->name,
+			 output_state_word(s->state), s->problem);
 }
 
 /* Returns what may be said if no difference was found. */

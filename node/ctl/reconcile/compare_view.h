@@ -1,4 +1,4 @@
-/* The comparison of `synodctl sync compare`, for other commands. */
+/* The comparison of `synodctl verify paused`, for other commands. */
 #ifndef NODE_CTL_RECONCILE_COMPARE_VIEW_H
 #define NODE_CTL_RECONCILE_COMPARE_VIEW_H
 

@@ -1,4 +1,4 @@
-/* synodctl reconcile diff: compares the tables of a definition file without
+/* synodctl verify diff: compares the tables of a definition file without
  * applying it, on a node if there is a cluster, and otherwise here. */
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* Follows a comparison for `reconcile diff`, `shadow report` or `sync compare`.
+/* Follows a comparison for `verify diff`, `shadow report` or `verify paused`.
  *
  *   starting (no ID) -> polling (with the ID) -> done, failed or interrupted
  *

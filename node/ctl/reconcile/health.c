@@ -52,7 +52,7 @@ static void judge_foreign_keys(struct health *h,
 {
 	char next[HEALTH_NEXT_MAX] = "";
 
-	phrase_add(next, sizeof next, "synodctl reconcile run %s",
+	phrase_add(next, sizeof next, "synodctl verify run %s",
 		   SHELL_Q(sync->name));
 	for (size_t i = 0, n = 0; i < t->n && n < NAMED_MAX; i++) {
 		const Synod__Admin__TableVerification *v = t->list[i].state;
@@ -84,7 +84,7 @@ void reconcile_judge(struct health *h, const Synod__Admin__SyncInfo *sync)
 		return;
 	if (n > NAMED_MAX)
 		phrase_add(names, sizeof names, " and %zu more", n - NAMED_MAX);
-	phrase_add(next, sizeof next, "synodctl reconcile report %s",
+	phrase_add(next, sizeof next, "synodctl verify report %s",
 		   SHELL_Q(sync->name));
 	health_add(h, HEALTH_WARN, next,
 		   "%.63s: %" PRIu64

@@ -1,4 +1,4 @@
-/* synodctl reconcile journal: the repairs, and the rows that each one wrote. */
+/* synodctl repair journal: the repairs, and the rows that each one wrote. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* synodctl reconcile repair and undo: show a plan, have it confirmed, start it
+/* synodctl repair run and undo: show a plan, have it confirmed, start it
  * and wait. The work is in the replicated state, so any node can be asked how
  * far it is. */
 #include "node/ctl/reconcile/repair.h"
@@ -120,8 +120,8 @@ void repair_take_id(struct repair *r, uint64_t id)
 	r->id = id;
 	output_summary_number(&r->c->output, "id", id);
 	r->hint[0] = '\0';
-	phrase_add(r->hint, sizeof r->hint,
-		   "synodctl reconcile journal %" PRIu64, id);
+	phrase_add(r->hint, sizeof r->hint, "synodctl repair journal %" PRIu64,
+		   id);
 }
 
 static int confirm_plan(struct repair *r)
@@ -252,8 +252,7 @@ int repair_report_outcome(struct repair *r)
 		 info->n_deleted,
 		 info->n_reloaded ? "; tables without a key reloaded" : "");
 	if (!info->undo_id && rows_written(info))
-		ctl_note(c, "to undo it: synodctl reconcile undo %" PRIu64,
-			 r->id);
+		ctl_note(c, "to undo it: synodctl repair undo %" PRIu64, r->id);
 	if (!info->problem[0])
 		return 0;
 	return ctl_error(c, ERR_REFUSED, r->hint, "%s %" PRIu64 " stopped: %s",
@@ -356,7 +355,7 @@ int repair_fail_unverified(struct ctl *c,
 {
 	char reason[PARITY_REASON_MAX];
 
-	return ctl_error(c, ERR_SCHEMA, "synodctl reconcile status",
+	return ctl_error(c, ERR_SCHEMA, "synodctl verify status",
 			 "table %s could not be verified: %s", v->table,
 			 parity_reason(v, reason));
 }
@@ -370,14 +369,14 @@ static int judge_repair(struct repair *r, const struct reconcile_scope *s)
 		ctl_note(
 			r->c,
 			"%" PRIu64
-			" row%s after the repair; see synodctl reconcile report %s",
+			" row%s after the repair; see synodctl verify report %s",
 			n, n == 1 ? " differs" : "s differ",
 			SHELL_Q(r->body.sync));
 		return EXIT_DIFFERENT;
 	}
 	/* With --plan nothing was verified first. */
 	if (!r->id && r->c->options.plan)
-		return ctl_error(r->c, ERR_CHANGED, "synodctl reconcile status",
+		return ctl_error(r->c, ERR_CHANGED, "synodctl verify status",
 				 "plan %s has no rows left to repair",
 				 r->c->options.plan);
 	uint64_t n_moving = 0;
@@ -501,7 +500,7 @@ const struct ctl_command command_repair_run = {
 		"if values differ, the sync's authority wins, "
 		"or its first side if it has no authority. "
 		"Rows that have changed since the plan are left alone. "
-		"Every replaced row is journaled for `reconcile undo`. "
+		"Every replaced row is journaled for `repair undo`. "
 		"Exits with 0 if no row differs afterwards, 6 if some do, "
 		"and 1 if a table is paused or a side could not be verified.",
 	.flags = repair_flags,
@@ -552,8 +551,8 @@ static int name_skipped(struct repair *r, bool is_truncated)
 	if (rc || (n == 0 && !is_truncated))
 		return rc;
 	r->hint[0] = '\0';
-	phrase_add(r->hint, sizeof r->hint,
-		   "synodctl reconcile journal %" PRIu64, r->body.id);
+	phrase_add(r->hint, sizeof r->hint, "synodctl repair journal %" PRIu64,
+		   r->body.id);
 	if (n == 0)
 		return ctl_error(
 			c, ERR_CHANGED, r->hint,
@@ -718,7 +717,7 @@ const struct ctl_command command_repair_undo = {
 		     "synodctl repair undo 4711 --yes"},
 	.risk = RISK_DISRUPTIVE,
 	.args_max = 1,
-	.without_args = "missing argument ID; see synodctl reconcile journal",
+	.without_args = "missing argument ID; see synodctl repair journal",
 	.role = ROLE_OPERATOR,
 	.route = {.method = "POST",
 		  .path = "/repairs/{id}/undo",

@@ -1,4 +1,4 @@
-/* What `reconcile repair`, `reconcile undo`, `reconcile journal` and `restore`
+/* What `repair run`, `repair undo`, `repair journal` and `restore`
  * share. */
 #ifndef NODE_CTL_RECONCILE_REPAIR_H
 #define NODE_CTL_RECONCILE_REPAIR_H

@@ -1,4 +1,4 @@
-/* synodctl reconcile report: the recorded differences, with the values that the
+/* synodctl verify report: the recorded differences, with the values that the
  * sides have now. The cluster stores keys only, so a node reads each page of
  * rows again. */
 #include <inttypes.h>
@@ -316,7 +316,7 @@ size_t reconcile_note_unverified(struct ctl *c,
 			 reason);
 	}
 	if (n > NOTES_MAX)
-		ctl_note(c, "and %zu more: synodctl reconcile status",
+		ctl_note(c, "and %zu more: synodctl verify status",
 			 n - NOTES_MAX);
 	return n;
 }

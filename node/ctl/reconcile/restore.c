@@ -225,7 +225,7 @@ int restore_judge(struct repair *r)
 	if (n) {
 		ctl_note(r->c,
 			 "%" PRIu64 " row%s between the sides after the %s; "
-			 "see synodctl reconcile report %s",
+			 "see synodctl verify report %s",
 			 n, n == 1 ? " differs" : "s differ", r->kind,
 			 SHELL_Q(r->plan->repair->repairs[0]->sync));
 		return EXIT_DIFFERENT;
@@ -296,7 +296,7 @@ static int name_earlier_plan(struct repair *r)
 
 	if (info->at_us && !info->undo_id)
 		return 0;
-	return ctl_error(c, ERR_INVALID, "synodctl reconcile journal",
+	return ctl_error(c, ERR_INVALID, "synodctl repair journal",
 			 "%" PRIu64 " is not a restore", info->id);
 }
 
@@ -579,7 +579,7 @@ const struct ctl_command command_restore = {
 		"and changed rows get their old values, in the order of the foreign keys. "
 		"In a one-way sync it writes the source, whose account needs that privilege. "
 		"A row that has changed since the plan is left alone. "
-		"`reconcile undo` reverses a restore. "
+		"`repair undo` reverses a restore. "
 		"Exits with 1 if the change log cannot answer, 4 if some rows were not restored, "
 		"and 6 if the sides differ afterwards. "
 		"To restore a cluster from a backup, see `synodd --restore`.",

@@ -1,4 +1,4 @@
-/* synodctl reconcile run: verify now. The request and its result are in the
+/* synodctl verify run: verify now. The request and its result are in the
  * replicated state, so any node can be asked how far it is. */
 #include <inttypes.h>
 #include <string.h>
@@ -148,13 +148,13 @@ static int give_up(struct run *r)
 
 	if (!o->all)
 		return ctl_error(r->c, o->answers[0].e.code,
-				 hint_for(r, "reconcile status"),
+				 hint_for(r, "verify status"),
 				 "%s; the request remains in the cluster",
 				 o->answers[0].e.text);
 	if (r->scope.tables.n)
 		flow = flow_of(r->scope.tables.list[0].sync);
 	return ctl_pending(
-		r->c, hint_for(r, "reconcile status"),
+		r->c, hint_for(r, "verify status"),
 		"the verification has not finished and continues in the cluster%s%s",
 		flow.state == FLOW_HELD ? "; " : "",
 		flow.state == FLOW_HELD ? flow.trouble : "");
@@ -216,7 +216,7 @@ int reconcile_verify(struct ctl *c, struct stop *stop,
 
 /* -- the verdict ----------------------------------------------------------- */
 
-/* As for `sync compare`, brokers, files and the tables that each side keeps to
+/* As for `verify paused`, brokers, files and the tables that each side keeps to
  * itself are named but do not fail the run. */
 static bool has_failed(const struct run *r,
 		       const Synod__Admin__TableVerification *v)
@@ -244,12 +244,15 @@ static int fail_table(struct run *r, const Synod__Admin__TableVerification *v)
 
 	if (is_left_out(v))
 		hint = "synodctl config export | synodctl config plan -f -";
+	else if (v->obstacle ==
+		 SYNOD__ADMIN__TABLE_VERIFICATION__OBSTACLE__PAUSED)
+		hint = hint_for(r, "verify paused");
 	else if (v->lacking[0])
 		hint = "synodctl status  # shows the schema changes in progress and those that failed";
 	else if (!is_lasting)
 		phrase_add(r->hint, sizeof r->hint,
 			   "  # the cause may be temporary; "
-			   "you can run `reconcile run` again");
+			   "you can run `verify run` again");
 	return ctl_error(r->c, is_lasting ? ERR_REFUSED : ERR_BUSY, hint,
 			 "table %s was not verified: %s", v->table,
 			 reason[0] ? reason : "it was changed during the run");
@@ -266,7 +269,7 @@ static int judge_run(struct run *r, const struct reconcile_report *report)
 			ctl_note(r->c, "%s", report->e.text);
 		ctl_note(r->c, "%" PRIu64 " row%s; see %s", report->n_differing,
 			 report->n_differing == 1 ? " differs" : "s differ",
-			 hint_for(r, "reconcile report"));
+			 hint_for(r, "verify report"));
 		return EXIT_DIFFERENT;
 	}
 	for (size_t i = 0; i < t->n; i++) {

@@ -1,5 +1,5 @@
-/* The tables that a `reconcile` command is about, and requests that outlast a
- * fail-over. */
+/* The tables that a `verify` or `repair` command is about, and requests that
+ * outlast a fail-over. */
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -113,7 +113,7 @@ static int select_table(struct ctl *c, struct reconcile_tables *t)
 		return 0;
 	for (size_t i = 0; i < t->n; i++)
 		config_nearest_try(&near, t->list[i].state->table);
-	return ctl_error(c, ERR_NOTFOUND, "synodctl reconcile status",
+	return ctl_error(c, ERR_NOTFOUND, "synodctl verify status",
 			 "table '%.100s' was not found%s", typed,
 			 ctl_meant(near.best).text);
 }

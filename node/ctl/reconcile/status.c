@@ -1,4 +1,4 @@
-/* synodctl reconcile status, and the same rows for other commands. */
+/* synodctl verify status, and the same rows for other commands. */
 #include <stdlib.h>
 
 #include "base/phrase.h"
@@ -182,7 +182,7 @@ void reconcile_put_summary(struct output *o,
 		reconcile_count_states(t.list + n, t.n - n, others,
 				       sizeof others);
 		(void)fprintf(o->file,
-			      "and %zu more (%s): synodctl reconcile status\n",
+			      "and %zu more (%s): synodctl verify status\n",
 			      t.n - n, others);
 	}
 	if (is_table && n > 0)

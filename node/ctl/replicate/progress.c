@@ -391,7 +391,8 @@ int replicate_stream(struct replicate *r)
 
 		output_put_duration(m.sync->lag_p50_us, lag);
 		phrase_add(text, sizeof text, "Sync %s: %.0f changes/s",
-			   m.sync->state, m.sync->per_second);
+			   output_state_word(m.sync->state),
+			   m.sync->per_second);
 		if (m.sync->lag_p50_us)
 			phrase_add(text, sizeof text, ", lag %s", lag);
 		replicate_show_progress(r, text, STREAM_LINE_MS);

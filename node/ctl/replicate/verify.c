@@ -410,7 +410,7 @@ int replicate_cut_over(struct replicate *r)
 {
 	static const char repair_hint[] =
 		"keep the applications on the source; run the command without --once, "
-		"and meanwhile `synodctl reconcile repair " REPLICATE_SYNC
+		"and meanwhile `synodctl repair run " REPLICATE_SYNC
 		"`, which shows the rows first";
 	struct final_copy f = {.r = r};
 	struct cutover x = new_cutover(&f);

@@ -1,4 +1,5 @@
-/* synodctl page token: links to the page that carry the caller's rights. */
+/* synodctl console token: links to the console that carry the caller's rights.
+ */
 #include "node/ctl/command.h"
 
 static const struct column columns[] = {

@@ -420,7 +420,7 @@ static const struct config_field reconcile_fields[] = {
 	{.name = "",
 	 .kind = FIELD_WORD,
 	 .doc = "With `on`, tables are verified on a schedule. With `off`, "
-		"they are verified only by `synodctl reconcile run`.",
+		"they are verified only by `synodctl verify run`.",
 	 .preset = "on",
 	 .offset = offsetof(struct define_reconcile, is_off),
 	 .words = switches},
@@ -428,8 +428,7 @@ static const struct config_field reconcile_fields[] = {
 	 .kind = FIELD_DURATION,
 	 .doc = "The time from the end of one verification of a table to the start of the next. "
 		"Default: one week for each minute that the last one spent in queries, "
-		"from 6 hours to 30 days; "
-		"6 hours in a sync that was created before feature version 6.",
+		"from 6 hours to 30 days.",
 	 KEYED(define_reconcile, every_ms, every_key),
 	 .min = 1000,
 	 .max = (int64_t)366 * 24 * 3600 * 1000},

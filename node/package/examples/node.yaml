@@ -16,6 +16,6 @@ tls: { ca: ca.crt, cert: node.crt, key: node.key }
 http:
   listen: 127.0.0.1:7420 # /metrics, /livez, /readyz
 page:
-  listen: 127.0.0.1:7430 # console; log in with synodctl page token
+  listen: 127.0.0.1:7430 # console; log in with synodctl console token
 limits:
   log: 64GiB

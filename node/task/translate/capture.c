@@ -264,7 +264,7 @@ static int add_orphan(struct rewrite *r, const struct parents_row *x,
 	snprintf(why, sizeof why, "%s; %s", missing,
 		 row->key.len ? "the row is replicated when it next changes"
 			      : "the change cannot be replicated; "
-				"verify the table with synodctl reconcile run");
+				"verify the table with synodctl verify run");
 	change_add_unread(
 		&r->out, row,
 		&(struct change_unread){.code = ERR_DATA,

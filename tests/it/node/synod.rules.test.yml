@@ -453,7 +453,7 @@ tests:
           - exp_labels: { severity: warning, sync: stock, table: items }
             exp_annotations:
               summary: "rows of table items of stock differ between the sides: 3"
-              runbook: synodctl reconcile report stock
+              runbook: synodctl verify report stock
       - eval_time: 25m
         alertname: SynodReconcileDifferences
         exp_alerts: []
@@ -484,7 +484,7 @@ tests:
           - exp_labels: { severity: warning, sync: stock }
             exp_annotations:
               summary: "tables of stock not verified for twice their interval: 2"
-              runbook: synodctl reconcile status stock
+              runbook: synodctl verify status stock
   # In prod, n1 is cut off. staging has lost its quorum.
   - interval: 15s
     input_series:

@@ -49,8 +49,10 @@ static void test_healing_is_shown_table_by_table(void **state)
 	assert_contains(f->out, "resync   berlin/capture: table items: about "
 				"120000 of 800000 rows, ");
 	assert_contains(f->out, "/s, 57 s remaining, 3 differ\n");
-	assert_contains(f->out, "items  healing  berlin: healing: about 120000 "
-				"of 800000 rows, ");
+	assert_contains(
+		f->out,
+		"items  resynchronizing  berlin: resynchronizing: about 120000 "
+		"of 800000 rows, ");
 	assert_done(f, ONE "sync show stock -o json");
 	json_t *all = fake_json(f);
 	json_t *table = json_array_get(

@@ -1,4 +1,4 @@
-/* synodctl reconcile run, status, report and repair, and verification in other
+/* synodctl verify run, status, report and repair, and verification in other
  * commands: what they print, and how they end. */
 #include <stdio.h>
 #include <string.h>
@@ -65,7 +65,7 @@ static void test_run_shows_differences_and_ends_with_6(void **state)
 		      "paris       =1+1         -\n"
 		      "items  id=1  missing  -      berlin  (present)  "
 		      "paris       (absent)     dead letter 17\n");
-	assert_err(f, "synodctl: 2 rows differ; see synodctl reconcile report "
+	assert_err(f, "synodctl: 2 rows differ; see synodctl verify report "
 		      "stock\n");
 }
 
@@ -82,7 +82,7 @@ static void test_a_table_that_is_not_verified_fails_the_run(void **state)
 		     "left out: no key");
 	assert_fails(f, ONE "reconcile run stock --table parts", EXIT_FAILED,
 		     "the table is paused  [busy]");
-	assert_contains(f->err, "you can run `reconcile run` again");
+	assert_contains(f->err, "you can run `verify run` again");
 	assert_done(f, ONE "reconcile run stock --table ITEMS");
 	v->n_changed = 1;
 	assert_fails(f, ONE "reconcile run stock", EXIT_DIFFERENT,
@@ -319,7 +319,7 @@ static void test_differences_are_a_problem_of_health(void **state)
 	assert_exit(f, ONE "status --exit-code", EXIT_UNHEALTHY);
 	assert_contains(f->out, "problem  stock: 3 rows differ between the "
 				"sides, in table items\n"
-				"next     synodctl reconcile report stock\n");
+				"next     synodctl verify report stock\n");
 	assert_done(f, ONE "-o table sync show stock");
 	assert_contains(f->out, "items  stock  differs  2026-11-21 05:00:00");
 	assert_done(f, ONE "doctor");

@@ -244,5 +244,5 @@ void successor_report(const struct ledger_world *w, uint32_t table_id,
 			&(struct loss){.table_id = t->table->id,
 				       .time_us = time_us},
 			"rows that were in flight when the key changed may differ; "
-			"check them with synodctl sync compare");
+			"check them with synodctl verify run");
 }

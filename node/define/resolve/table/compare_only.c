@@ -1,4 +1,4 @@
-/* A definition whose tables are only compared (`reconcile diff`). It is
+/* A definition whose tables are only compared (`verify diff`). It is
  * compiled like any other, but nothing in it has to be fit for replication. */
 #include "node/define/resolve/table/table.h"
 

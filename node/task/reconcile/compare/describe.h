@@ -1,6 +1,6 @@
 /* Describe: reads given rows of one table on all its sides and says, as text
  * for people, which side lacks a row and which fields differ. Reports, repair
- * plans and `sync compare` use it, so no value has to be stored anywhere.
+ * plans and `verify paused` use it, so no value has to be stored anywhere.
  *
  * One thread, which it may block in its connections; describe_interrupt may be
  * called from any thread. */

@@ -760,7 +760,7 @@ static void end_review_round(struct reconcile_job *j)
 		task_event(
 			j->context->ports, "review_put_off", NULL,
 			"%.40s could not be checked for rows lost to foreign keys; "
-			"run synodctl sync compare %.40s: %.80s",
+			"run synodctl verify run %.40s: %.80s",
 			context_name(j->context), r->sync->name,
 			SCRUB(j->context->spec->catalog, &j->error));
 	x->is_failure_reported = j->error.code != 0;

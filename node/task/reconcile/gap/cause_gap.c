@@ -123,7 +123,7 @@ static bool keep_extra_rows(struct reconcile_job *j,
 		    j, j->request.item.table,
 		    "deletes may have been missed, "
 		    "but with `load: none` rows that only a target has are kept; "
-		    "list them with synodctl sync compare"))
+		    "list them with synodctl verify run"))
 		return false;
 	batch->n = n;
 	return true;
@@ -159,7 +159,7 @@ static bool defer_targets(struct reconcile_job *j,
 			    j, table,
 			    "changes may be missing on a target that was unavailable, "
 			    "because with `load: none` its own rows are kept; "
-			    "list them with synodctl sync compare"))
+			    "list them with synodctl verify run"))
 			return false;
 	return deferral_commit(&x->deferral, j->context, t, targets);
 }
@@ -251,7 +251,7 @@ static bool is_gap_ready(struct reconcile_job *j,
 		    j, item->table,
 		    "changes were missed, "
 		    "and with `load: none` a table without a key is not resynchronized; "
-		    "check it with synodctl sync compare"))
+		    "check it with synodctl verify run"))
 		return false;
 	const bool is_ready = gap_turn_take(c, &c->gap->list[item->tag],
 					    c->gap->begun_index, &turn);

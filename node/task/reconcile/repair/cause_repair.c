@@ -109,11 +109,11 @@ static void report_hold(struct reconcile_job *j, size_t place,
 
 	snprintf(about.table, sizeof about.table, "%s", table->side->table);
 	if (hold && !x->is_hold_reported[place])
-		task_event(
-			j->context->ports, "repair_held", &about,
-			"table %.100s is not repaired automatically: %s; "
-			"review the plan with `synodctl reconcile repair %.63s`",
-			t->table->name, repair_hold_text(hold), t->sync->name);
+		task_event(j->context->ports, "repair_held", &about,
+			   "table %.100s is not repaired automatically: %s; "
+			   "review the plan with `synodctl repair run %.63s`",
+			   t->table->name, repair_hold_text(hold),
+			   t->sync->name);
 	x->is_hold_reported[place] = hold != REPAIR_NOT_HELD;
 }
 

@@ -216,7 +216,7 @@ static int check_started_table(const struct ledger_world *w,
 		return err_set(
 			e, ERR_CHANGED,
 			"a table is no longer part of the sync; "
-			"get a new plan with synodctl reconcile repair --dry-run");
+			"get a new plan with synodctl repair run --dry-run");
 	if (flag_is_table_off(t->table))
 		return err_set(
 			e, ERR_REFUSED,
@@ -276,7 +276,7 @@ static int check_start(const struct ledger_world *w,
 		return err_set(
 			e, ERR_NOTFOUND,
 			"repair %" PRIu64 " is not in the repair journal; "
-			"newer repairs may have evicted it (see synodctl reconcile journal)",
+			"newer repairs may have evicted it (see synodctl repair journal)",
 			c->undo_id);
 	for (size_t i = 0; i < c->n_table_ids && rc == 0; i++)
 		rc = check_started_table(w, c, i, e);
@@ -464,7 +464,7 @@ static int continue_repair(struct ledger_turn *t,
 		return err_set(
 			e, ERR_CHANGED,
 			"the repair has ended, or its task has moved to another node; "
-			"see synodctl reconcile status");
+			"see synodctl verify status");
 	switch (c->step) {
 	case SYNOD__COMMAND__REPAIR__STEP__WATCH:
 		return watch_repair(t, c, &r, e);

@@ -434,7 +434,7 @@ static int take_put_back(const struct ledger_world *w,
 	    !entry.is_direct || entry.undo_id)
 		return err_set(e, ERR_NOTFOUND,
 			       "the entry is no longer in the repair journal; "
-			       "see synodctl reconcile journal");
+			       "see synodctl repair journal");
 	if (!repair_journal_get(w->kv, c->id, &undo) ||
 	    undo.undo_id != entry.id) {
 		undo = (struct repair_record){.id = w->index,

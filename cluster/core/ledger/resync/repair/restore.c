@@ -98,7 +98,7 @@ static int check_restored_table(const struct kv *kv,
 		return err_set(
 			e, ERR_BUSY,
 			"%s %" PRIu64 " is still writing table %s; "
-			"wait until synodctl reconcile journal shows its end",
+			"wait until synodctl repair journal shows its end",
 			repair_kind_name(&running), running.id, t->table->name);
 	return 0;
 }
@@ -148,7 +148,7 @@ int restore_check_confirm(const struct kv *kv, uint64_t id,
 		return err_set(
 			e, ERR_BUSY,
 			"restore %" PRIu64
-			" is still running; follow it with synodctl reconcile journal",
+			" is still running; follow it with synodctl repair journal",
 			id);
 	if (out->is_plan && out->problem[0])
 		why = "was not planned completely";
