@@ -238,6 +238,8 @@ static void test_names_that_are_alike_pair(void **state)
 static void test_a_text_that_means_nothing_is_refused(void **state)
 {
 	assert_shows(TEXT("nothing_*"), "no table that exists on all sides");
+	assert_shows(TEXT("only_*"),
+		     "; use --create to create the missing tables");
 	expect(TEXT("[nothing_*, log_a*]"), "public.log_a=log_a(id)");
 	assert_shows(TEXT("[film]\n    except: [log_*]"),
 		     "'except' requires 'tables: all'");

@@ -555,6 +555,23 @@ static void report_unpaired_tables(struct compile *c, struct sync_work *w,
 
 /* -- expanding the patterns ------------------------------------------------ */
 
+/* Returns whether --create would give the sync a table. */
+static bool would_create_help(const struct compile *c,
+			      const struct define_sync *s,
+			      const struct found *f)
+{
+	if (mirror_creates(c, s) || define_is_shadow(s) || c->text->is_diff)
+		return false;
+	for (size_t i = 0; i < s->n_members; i++)
+		for (size_t j = 0; j < f->n_lone; j++)
+			if (define_is_schema_origin(s, i) &&
+			    !f->lone[j].is_ambiguous &&
+			    strcmp(f->lone[j].connection, s->members[i].text) ==
+				    0)
+				return true;
+	return false;
+}
+
 /* Reports that the patterns leave the sync without any table. */
 static void report_none(struct compile *c, struct sync_work *w,
 			const struct define_table *item, const struct found *f)
@@ -572,7 +589,11 @@ static void report_none(struct compile *c, struct sync_work *w,
 				    out->left_out[0]->why);
 	else if (put_lone(&l, w->text, f, false) ||
 		 put_lone(&l, w->text, f, true))
-		config_problem_note(c->problems, "%.400s", l.text);
+		config_problem_note(
+			c->problems, "%.400s%s", l.text,
+			would_create_help(c, w->text, f)
+				? "; use --create to create the missing tables"
+				: "");
 }
 
 /* Counts by name, since describing thousands of tables takes long, and a mirror
