@@ -76,7 +76,8 @@ const char *parity_reason(const Synod__Admin__TableVerification *v,
 		phrase_add(buf, cap, "%s %s", i ? "," : ":", v->unread[i]);
 	if (!buf[0] &&
 	    v->result == SYNOD__ADMIN__TABLE_VERIFICATION__RESULT__NONE)
-		phrase_add(buf, cap, "the first verification has not %s yet",
+		phrase_add(buf, cap, "the first %sverification has not %s yet",
+			   v->is_requested || v->is_running ? "" : "scheduled ",
 			   v->is_running ? "finished" : "started");
 	return buf;
 }

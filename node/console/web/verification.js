@@ -18,7 +18,7 @@ export const verifiedShare = rows =>
 
 function drawTable(row) {
   const kinds = ['missing', 'extra', 'changed'].filter(kind => row[kind] > 0).map(kind => `${number(row[kind])} ${kind}`);
-  const facts = [row.sync, row.verified ? `verified ${time(row.verified)}` : 'never verified', row.running && 'verifying now'];
+  const facts = [row.sync, row.verified ? `verified ${time(row.verified)}` : 'no result yet', row.running && 'verifying now'];
   return el('li', { key: `${row.sync} ${row.table}` },
     el('div', { class: 'line' },
       el('div', {}, el('a', { href: href(['syncs', row.sync, 'verification']) }, said(row.table)), ' ', muted(facts.filter(Boolean).join(' · '))),

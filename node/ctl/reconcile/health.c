@@ -93,6 +93,24 @@ void reconcile_judge(struct health *h, const Synod__Admin__SyncInfo *sync)
 		   phrase_s(n), names);
 }
 
+/* `replicate` and a cutover compare rows without recording the result, so a
+ * table without one may well have been verified. */
+static void describe_first_run(const Synod__Admin__TableVerification *v,
+			       int64_t now_us, char *buf, size_t cap)
+{
+	char wait[OUTPUT_TEXT_MAX];
+
+	if (v->is_running) {
+		phrase_add(buf, cap, ", being verified now");
+	} else if (v->next_us > now_us) {
+		output_put_duration((uint64_t)(v->next_us - now_us), wait);
+		phrase_add(buf, cap, ", scheduled verification starts in %s",
+			   wait);
+	} else {
+		phrase_add(buf, cap, ", no result is recorded yet");
+	}
+}
+
 static void describe_table(const Synod__Admin__TableVerification *v,
 			   int64_t now_us, char *buf, size_t cap)
 {
@@ -101,7 +119,7 @@ static void describe_table(const Synod__Admin__TableVerification *v,
 	phrase_add(buf, cap, "%s%.60s: %s", buf[0] ? "; " : "", v->table,
 		   parity_name(parity_state_of(v)));
 	if (!v->verified_us) {
-		phrase_add(buf, cap, ", never verified");
+		describe_first_run(v, now_us, buf, cap);
 		return;
 	}
 	output_put_duration(now_us > v->verified_us

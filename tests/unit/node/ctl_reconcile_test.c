@@ -82,7 +82,7 @@ static void test_a_table_that_is_not_verified_fails_the_run(void **state)
 		     "left out: no key");
 	assert_fails(f, ONE "reconcile run stock --table parts", EXIT_FAILED,
 		     "the table is paused  [busy]");
-	assert_contains(f->err, "you can run `verify run` again");
+	assert_contains(f->err, "hint: synodctl verify paused stock\n");
 	assert_done(f, ONE "reconcile run stock --table ITEMS");
 	v->n_changed = 1;
 	assert_fails(f, ONE "reconcile run stock", EXIT_DIFFERENT,
@@ -308,6 +308,24 @@ static void test_status_shows_schedule_and_progress(void **state)
 		      "finished yet\n");
 }
 
+/* `replicate` has just said that it verified the table. */
+static void test_a_new_table_awaits_its_scheduled_verification(void **state)
+{
+	struct fake *f = *state;
+	Synod__Admin__TableVerification *v = work_add_verified(f->ctx, "items");
+
+	v->result = SYNOD__ADMIN__TABLE_VERIFICATION__RESULT__NONE;
+	f->world.now_us = v->verified_us;
+	v->verified_us = 0;
+	v->next_us = f->world.now_us + INT64_C(50) * 1000000;
+	assert_done(f, ONE "doctor");
+	assert_contains(f->out,
+			"items: pending, scheduled verification starts in 50");
+	assert_done(f, ONE "verify status stock");
+	assert_contains(f->out,
+			"the first scheduled verification has not started");
+}
+
 static void test_differences_are_a_problem_of_health(void **state)
 {
 	struct fake *f = *state;
@@ -361,6 +379,7 @@ int main(void)
 		TEST(test_repair_does_not_call_an_unread_table_equal),
 		TEST(test_the_end_of_an_undo_is_learned_from_any_node),
 		TEST(test_status_shows_schedule_and_progress),
+		TEST(test_a_new_table_awaits_its_scheduled_verification),
 		TEST(test_differences_are_a_problem_of_health),
 		TEST(test_status_stays_short_with_many_tables),
 	};
