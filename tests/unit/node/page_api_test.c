@@ -127,7 +127,7 @@ static void test_a_value_is_never_a_flag_or_a_file(void **state)
 		{"DELETE", "/secrets/a", "{'confirm': 'a'}",
 		 "secret|remove|--|a"},
 		{"GET", "/audit", "{'cursor': '8', 'count': 5}",
-		 "audit|list|--from=3|--limit=5|--"},
+		 "audit|list|--from=3|--count=5|--"},
 		{"POST", "/config/plan", "{'file': 'a.yaml'}",
 		 "unknown parameter 'file'"},
 		{"POST", "/log", "{'values': ['a'], 'file': 'a'}",
