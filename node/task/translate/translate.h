@@ -18,6 +18,7 @@ struct apply_row;     /* interface/apply_row.h */
 struct capture_probe; /* interface/capture.h */
 struct capture_setup; /* interface/capture.h */
 struct change_writer; /* proto/change.h */
+struct row_deps;      /* interface/row_deps.h */
 struct catalog;
 
 /* -- reader.c: tables as they stand -----------------------------------------
