@@ -325,9 +325,10 @@ function(e2e_released name commit)
   add_test(NAME e2e.${name} COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/released.sh
     ${PROJECT_SOURCE_DIR} ${commit} sh ${CMAKE_CURRENT_SOURCE_DIR}/at_once.sh
     $<TARGET_FILE:test_e2e_released> ${ARGN})
-  # COST: they begin last, since the release is built beside the other tests.
+  # Their writers keep a fixed rate, so tests that slow each other down also get
+  # more work. They run one at a time, as soon as their release is built.
   set_tests_properties(e2e.${name} PROPERTIES
-    LABELS it TIMEOUT 3600 SKIP_RETURN_CODE 77 COST -1)
+    LABELS it TIMEOUT 3600 SKIP_RETURN_CODE 77 COST 100 RESOURCE_LOCK released)
 endfunction()
 e2e_released(released_level2 4f8aa62 "test_the_directories_*"
   "test_upgrade_during_a_*")

@@ -334,7 +334,7 @@ static void begin_to_write(struct world *w)
 			.n_keys = 60,
 			.is_typed = !is_once,
 			.first_key = 1 + (int64_t)i * 100000000,
-			.per_second = 50,
+			.per_second = 15,
 			.seed = rig_seed() + (uint64_t)i,
 		});
 	}
