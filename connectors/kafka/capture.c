@@ -44,6 +44,8 @@ struct follower {
 	bool is_again;     /* its rows are wanted again, as for a new target */
 	int64_t newest_ms; /* of what was read since its landmark moved; or 0 */
 	int64_t left_ms;   /* its landmark's time at the start; 0: no matter */
+	/* The topic has all tombstones since then; 0: not known yet. */
+	int64_t kept_since_ms;
 };
 
 struct capture_handle {
@@ -166,8 +168,8 @@ struct extent {
 /* 0: the definition says to go on, and operators were told. It is no ERR_GAP:
  * the task would drop the position, and all other partitions would be read and
  * applied once more. */
-static int meet_gap(struct capture_handle *h, const struct err *what,
-		    struct err *e)
+static int meet_gap(struct capture_handle *h, const struct follower *f,
+		    const struct err *what, struct err *e)
 {
 	const struct capture_callbacks *callbacks = &h->setup.callbacks;
 	struct err why = {0};
@@ -183,12 +185,18 @@ static int meet_gap(struct capture_handle *h, const struct err *what,
 		what->text);
 	if (callbacks->event)
 		callbacks->event(callbacks->ctx, "gap_left", &why);
+	capture_report_loss(
+		&h->setup, f->setup.tables->table->id,
+		"messages were skipped, because they expired or their topic was re-created (lost: skip); "
+		"publish them again if you need them");
 	return 0;
 }
 
-static int meet_missing(struct capture_handle *h, const struct extent *x,
-			int partition, int64_t offset, struct err *e)
+static int meet_missing(struct capture_handle *h, const struct follower *f,
+			const struct extent *x, int partition, struct err *e)
 {
+	const int64_t offset =
+		h->position.marks[f->mark].partitions[partition].next;
 	bool is_there = partition < x->topic.n_partitions;
 	struct err what = {0};
 
@@ -198,7 +206,7 @@ static int meet_missing(struct capture_handle *h, const struct extent *x,
 		is_there && offset < x->firsts[partition]
 			? "messages expired before they were read"
 			: "the topic was re-created or truncated");
-	return meet_gap(h, &what, e);
+	return meet_gap(h, f, &what, e);
 }
 
 static void forget_offsets(struct capture_handle *h, struct follower *f)
@@ -218,7 +226,7 @@ static int meet_stranger(struct capture_handle *h, struct follower *f,
 		"topic %s: partition %d no longer has the records that were read; "
 		"the topic was re-created or truncated",
 		h->feeds[f->feed].name, partition);
-	int rc = meet_gap(h, &what, e);
+	int rc = meet_gap(h, f, &what, e);
 	if (rc == 0) {
 		kafka_feed_stop(&h->feeds[f->feed]);
 		forget_offsets(h, f);
@@ -234,7 +242,7 @@ static int check_mark(struct capture_handle *h, struct follower *f,
 	int n = x->topic.n_partitions, partition = 0;
 
 	if (m->n_partitions > n) {
-		int rc = meet_missing(h, x, n, m->partitions[n].next, e);
+		int rc = meet_missing(h, f, x, n, e);
 		if (rc == 0)
 			forget_offsets(h, f);
 		return rc;
@@ -277,7 +285,7 @@ static int place_mark(struct capture_handle *h, struct follower *f,
 			at->digest = 0;
 		if (at->next >= x->firsts[p] && at->next <= x->ends[p])
 			continue;
-		rc = meet_missing(h, x, p, at->next, e);
+		rc = meet_missing(h, f, x, p, e);
 		*at = (struct kafka_partition){.next = x->firsts[p]};
 	}
 	return rc;
@@ -442,6 +450,7 @@ static void find_marks(struct capture_handle *h)
 		if (f->is_again || m->topic != topic)
 			m->n_partitions = 0;
 		f->left_ms = m->n_partitions ? m->landmark_ms : 0;
+		f->kept_since_ms = 0;
 		m->load = load;
 		m->topic = topic;
 	}
@@ -521,30 +530,43 @@ static int tell(struct capture_handle *h, struct follower *f,
 
 /* Offsets are missing in front of this record. If it has waited for our start,
  * and we were away for longer than tombstones stay, one of these may have been
- * there. Markers of transactions leave the same holes, so it is no gap. */
+ * there. Markers of transactions leave the same holes, so it is no gap. A hole
+ * after a recent record is recent too, however long the topic was idle. */
 static int meet_hole(struct capture_handle *h, struct follower *f,
 		     const rd_kafka_message_t *m, struct err *e)
 {
 	const struct capture_callbacks *callbacks = &h->setup.callbacks;
+	const int64_t last_ms =
+		h->position.marks[f->mark].partitions[m->partition].last_ms;
 	struct kafka_topic t = {.name = h->feeds[f->feed].name};
 	struct err what = {0};
 
 	if (!f->left_ms || rd_kafka_message_timestamp(m, NULL) > h->started_ms)
 		return 0;
-	int rc = kafka_topic_count(&h->client, &t, e);
-	if (rc || (rc = kafka_topic_learn(&h->client, &t, e)))
-		return rc;
-	const int64_t away_ms = h->started_ms - f->left_ms;
+	if (!f->kept_since_ms) {
+		int rc = kafka_topic_count(&h->client, &t, e);
 
-	f->left_ms = 0;
-	if (!t.is_compacted || away_ms <= t.tombstone_ms || !callbacks->event)
+		if (rc || (rc = kafka_topic_learn(&h->client, &t, e)))
+			return rc;
+		f->kept_since_ms =
+			t.is_compacted && t.tombstone_ms < h->started_ms
+				? h->started_ms - t.tombstone_ms
+				: 1;
+	}
+	if (f->left_ms >= f->kept_since_ms || last_ms >= f->kept_since_ms)
 		return 0;
+	f->left_ms = 0;
 	err_set(&what, ERR_GAP,
 		"topic %s was not read for longer than its delete.retention.ms, "
 		"so tombstones may be lost and deleted rows may remain in the target; "
 		"to be safe, remove the table from its sync, empty the target table, and add it again",
 		t.name);
-	callbacks->event(callbacks->ctx, "messages_lost", &what);
+	if (callbacks->event)
+		callbacks->event(callbacks->ctx, "messages_lost", &what);
+	capture_report_loss(
+		&h->setup, f->setup.tables->table->id,
+		"deleted rows may remain, because the topic was not read for longer than its delete.retention.ms; "
+		"remove the table from its sync, empty the target table, and add it again");
 	return 0;
 }
 
@@ -580,6 +602,7 @@ static int take(struct capture_handle *h, const rd_kafka_message_t *m,
 		if (is_end)
 			continue;
 		at->last = m->offset;
+		at->last_ms = rd_kafka_message_timestamp(m, NULL);
 		at->digest = digest_of(m);
 	}
 	return 0;

@@ -17,6 +17,7 @@ struct kafka_partition {
 	/* The last record that was read; a digest of 0: none. */
 	int64_t last;
 	uint32_t digest;
+	int64_t last_ms; /* its timestamp, which is not stored; or 0 */
 };
 
 struct kafka_mark {

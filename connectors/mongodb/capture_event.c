@@ -1,5 +1,6 @@
 /* From the events of the change stream to transactions of changes. */
 #include "connectors/common/event/put.h"
+#include "connectors/common/session/wait.h"
 #include "connectors/common/stream/rows.h"
 #include "connectors/common/table/row_filter.h"
 #include "connectors/mongodb/capture_inner.h"
@@ -12,6 +13,8 @@
 
 /* The poll ends before the event. */
 enum { STOP = 1 };
+/* A loss that continues is reported again, as it may have been acknowledged. */
+enum { REPORT_AGAIN_MS = 60 * 1000 };
 
 /* -- rows ------------------------------------------------------------------ */
 /* Without the document, only the key is known. */
@@ -231,10 +234,11 @@ static void report_missing_images(struct capture_handle *h,
 	struct err what = {0};
 
 	if (!(s->table->is_two_way || s->mapping->has_natural_key) ||
-	    !s->wants_before || s->lacks_images || event->before.len ||
-	    event->operation == MONGODB_OP_INSERT || !callbacks->event)
+	    !s->wants_before || event->before.len ||
+	    event->operation == MONGODB_OP_INSERT || !callbacks->event ||
+	    wait_now_ms() < s->report_ms)
 		return;
-	h->sources[s - h->sources].lacks_images = true;
+	h->sources[s - h->sources].report_ms = wait_now_ms() + REPORT_AGAIN_MS;
 	err_set(&what, ERR_INVALID,
 		"a change in collection %s has no pre-image, so %s; "
 		"enable changeStreamPreAndPostImages on it, and keep the images as long as the oplog",
@@ -243,6 +247,14 @@ static void report_missing_images(struct capture_handle *h,
 			? "deletes and key changes are not replicated"
 			: "a concurrent change can be overwritten without a conflict record");
 	callbacks->event(callbacks->ctx, "images_missing", &what);
+	capture_report_loss(
+		&h->setup, s->table->table->id,
+		s->mapping->has_natural_key
+			? "deletes and key changes may be missing, because a change in MongoDB had no pre-image; "
+			  "enable changeStreamPreAndPostImages, then verify the table"
+			: "a concurrent change may have been overwritten without a conflict record, "
+			  "because a change in MongoDB had no pre-image; "
+			  "enable changeStreamPreAndPostImages");
 }
 
 /* An apply task locks a document by setting a field and removing it again. */

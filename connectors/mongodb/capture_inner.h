@@ -17,7 +17,7 @@ struct mongodb_source {
 	const struct connector_table *table;
 	struct mongodb_mapping *mapping;
 	bool wants_before, wants_after; /* of an update */
-	bool lacks_images;              /* that has been reported */
+	int64_t report_ms; /* missing images are not reported before then */
 	/* Of a natural key; its indexes are read at the first delete. */
 	bool knows_indexes, has_unique_key;
 	/* Another table of the same collection, in another sync; or NULL. */

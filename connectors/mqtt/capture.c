@@ -145,6 +145,10 @@ static void tell_loss(const struct capture_handle *h)
 		socket_name(h->visit.socket));
 	h->setup.callbacks.event(h->setup.callbacks.ctx, "messages_lost",
 				 &lost);
+	capture_report_loss(
+		&h->setup, 0,
+		"messages may be missing, because the broker lost Synod's session; "
+		"publish them again if you need them, and make the broker persist sessions");
 }
 
 /* A new connection, on which all comes again that was not acknowledged. */

@@ -85,6 +85,10 @@ static int meet_gap(struct capture_handle *h, const struct err *what,
 			"%.400s; to continue with the available messages, set lost: skip on the connection",
 			what->text);
 	tell_event(h, "gap_left", what);
+	capture_report_loss(
+		&h->setup, 0,
+		"messages may be missing, because the stream discarded them or was re-created (lost: skip); "
+		"publish them again if you need them");
 	drop_consumer(h);
 	h->at.sequence = sequence;
 	return 0;
@@ -313,6 +317,10 @@ static void tell_holes(struct capture_handle *h)
 		"capture continues without them, so publish them again if you need them",
 		h->n_holes, h->link.stream, h->first_hole);
 	tell_event(h, "messages_lost", &what);
+	capture_report_loss(
+		&h->setup, 0,
+		"messages may be missing, because some were deleted from the stream before they were read; "
+		"publish them again if you need them");
 	h->n_holes = 0;
 }
 

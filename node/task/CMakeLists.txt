@@ -127,6 +127,7 @@ synod_module(synod_task
     capture/flow.c
     capture/form.c
     capture/lane.c
+    capture/losses.c
     capture/full.c
     cascade/cascade_graph.c
     cascade/cascade_read.c

@@ -233,7 +233,8 @@ bool capture_batch_send(struct capture *c)
 		return true;
 	}
 	c->full_store = capture_flow_find_full(c);
-	if (!c->full_store && capture_flow_may_overshoot(c))
+	if (!c->full_store &&
+	    (capture_flow_may_overshoot(c) || !capture_losses_step(c)))
 		return false;
 	int rc = c->full_store ? ERR_FULL : bring_batch_cargo(c);
 	if (rc == 0)

@@ -101,6 +101,7 @@ void capture_free(struct capture *c)
 		value_buf_free(&c->spans[i].to);
 	change_writer_free(&c->writer);
 	free(c->pauses);
+	free(c->losses.list);
 	free(c->connector_status.loaded);
 	capture_altered_end(c);
 	pthread_mutex_destroy(&c->lock);
@@ -691,6 +692,7 @@ int64_t capture_step(struct capture *c, int wait_ms)
 	int64_t wait_us = step_by_state(c, wait_ms);
 
 	capture_status_step(c);
+	(void)capture_losses_step(c);
 	const int64_t look_us = reconcile_schedule(c->reconcile);
 
 	capture_stall_end(c);

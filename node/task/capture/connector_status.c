@@ -232,6 +232,7 @@ struct capture_callbacks capture_callbacks(struct capture *c)
 		.pace = capture_flow_pace,
 		.report = on_report,
 		.event = on_event,
+		.report_loss = capture_losses_note,
 		.altered = on_altered,
 		.schema_change = capture_ddl_note,
 		.reshaped = c->spec->level >= LEVEL_COMPLETE_LOG &&

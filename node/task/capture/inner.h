@@ -53,6 +53,12 @@ struct capture_altered {
 	int64_t told_us;
 };
 
+/* Notices that the state does not have yet: capture/losses.c. */
+struct capture_losses {
+	struct capture_loss *list; /* at most one for each table */
+	size_t n, cap;
+};
+
 /* Batches that the log does not accept: capture/rejected_batches.c. */
 struct capture_refused {
 	unsigned n_rejected; /* by the ledger, in a row */
@@ -193,6 +199,7 @@ struct capture {
 	size_t n_spans;
 	struct reconcile_context *reconcile;
 	struct capture_altered altered;
+	struct capture_losses losses;
 	struct value_buf ddl; /* Batch.schema_changes of the next batch */
 	struct capture_refused refused;
 	struct capture_sift sift;
@@ -348,6 +355,12 @@ void capture_altered_note(struct capture *c, uint32_t table_id);
 void capture_altered_references(struct capture *c);
 /* The source begins anew, and finds again what the log does not have. */
 void capture_altered_end(struct capture *c);
+
+/* -- capture/losses.c: changes that the source has lost -------------------- */
+/* Implements capture_callbacks.report_loss. */
+void capture_losses_note(void *capture, uint32_t table_id, const char *text);
+/* Proposes the notices that are due. Returns true if all are stored. */
+bool capture_losses_step(struct capture *c);
 
 /* -- capture/ddl.c: capture_callbacks.schema_change
  * ----------------------------- */
