@@ -479,7 +479,7 @@ void capture_report_rewrite(const struct capture_setup *s, size_t table)
 		capture_report_loss(
 			s, t->id,
 			"an ALTER TABLE may have changed values without emitting events, "
-			"so brokers and files may have outdated rows; "
+			"so consumers may have outdated rows; "
 			"send the rows again with synodctl sync snapshot");
 }
 

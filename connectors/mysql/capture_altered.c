@@ -139,7 +139,7 @@ static void advance_layout(struct capture_handle *h, size_t i,
 	const bool is_strict = s && (h->in.event.query.sql_mode & MODE_STRICT);
 	const struct position_table *at =
 		position_find(&h->at.tables, h->setup.tables[i].table->id);
-	bool is_rewritten = false;
+	bool is_rewritten = false, is_converted = false;
 
 	for (size_t j = 0; j < next->n; j++) {
 		struct layout_column *c = &next->columns[j];
@@ -149,12 +149,16 @@ static void advance_layout(struct capture_handle *h, size_t i,
 			continue;
 		const struct connector_column *was = &c->previous->column;
 
-		if (keeps_values(was, &c->column, is_strict))
+		if (keeps_values(was, &c->column, is_strict)) {
 			c->is_widened =
 				strcmp(was->native, c->column.native) != 0;
-		else
-			is_rewritten = true;
+			continue;
+		}
+		is_rewritten = true;
+		is_converted |= !is_strict || !layout_converts_exactly(c);
 	}
+	if (s && is_converted)
+		capture_report_rewrite(&h->setup, i);
 	if (is_rewritten && (s || !(at->is_missed || position_in_resync(at))))
 		miss_values(h, i);
 	tracker_advance(&h->tracker, i, next);

@@ -219,6 +219,25 @@ static bool has_new_expression(const struct layout *next)
 	return false;
 }
 
+static bool has_previous_type(const struct layout_column *c)
+{
+	return c->previous->type_oid == c->type_oid &&
+	       c->previous->type_mod == c->type_mod;
+}
+
+static bool has_converted_column(const struct layout *next)
+{
+	for (size_t i = 0; i < next->n; i++) {
+		const struct layout_column *c = &next->columns[i];
+
+		if (c->previous && c->previous->field &&
+		    c->previous->type_oid && !c->is_widened &&
+		    !has_previous_type(c) && !layout_converts_exactly(c))
+			return true;
+	}
+	return false;
+}
+
 void pg_capture_advance(struct capture_handle *h, size_t i, struct layout *next)
 {
 	const struct layout *was = &h->tracker.tables[i].layout;
@@ -242,6 +261,8 @@ void pg_capture_advance(struct capture_handle *h, size_t i, struct layout *next)
 	if (has_swapped_names(was, next) || may_miss_deletes(next) ||
 	    has_new_expression(next))
 		resynchronize(h, i);
+	if (has_converted_column(next))
+		capture_report_rewrite(&h->setup, i);
 	tracker_advance(&h->tracker, i, next);
 	pg_relation_follow_layout(&h->relations, &h->tracker, i);
 }
@@ -313,12 +334,28 @@ static bool is_rewritten(struct capture_handle *h, size_t i,
 		!has_older_row(h, i, was->relation.horizon));
 }
 
+/* If no type has changed, only USING explains the rewrite. */
+static bool keeps_all_types(const struct layout *next)
+{
+	for (size_t i = 0; i < next->n; i++) {
+		const struct layout_column *c = &next->columns[i];
+
+		if (c->previous &&
+		    (!c->previous->defined_by || !has_previous_type(c)))
+			return false;
+	}
+	return true;
+}
+
 static void apply_catalog(struct capture_handle *h, size_t i)
 {
 	struct layout next = link_catalog(h, i);
 
-	if (is_rewritten(h, i, &next))
+	if (is_rewritten(h, i, &next)) {
 		resynchronize(h, i);
+		if (keeps_all_types(&next))
+			capture_report_rewrite(&h->setup, i);
+	}
 	pg_capture_advance(h, i, &next);
 }
 

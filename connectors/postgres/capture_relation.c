@@ -194,7 +194,9 @@ static int describe_column(struct relation_draft *d, size_t i, struct err *e)
 	c->column = column;
 	c->type_oid = told->type_oid;
 	c->type_mod = told->type_mod;
-	if (old || has_type(now, told))
+	/* A new type leaves it 0, so that the rewrite is not taken for one that
+	 * has kept the type (keeps_all_types). */
+	if (has_type(old ? old : now, told))
 		c->defined_by = old ? old->defined_by : now->defined_by;
 	return rc;
 }

@@ -169,6 +169,24 @@ void layout_link_names(const struct layout *was, struct layout *next)
 	}
 }
 
+static bool is_integer_column(const struct connector_column *c)
+{
+	return c->type == VALUE_INT64 || c->type == VALUE_UINT64;
+}
+
+static bool is_string_column(const struct connector_column *c)
+{
+	return c->type == VALUE_TEXT || c->type == VALUE_ENUM;
+}
+
+bool layout_converts_exactly(const struct layout_column *c)
+{
+	const struct connector_column *was = &c->previous->column;
+
+	return (is_integer_column(was) && is_integer_column(&c->column)) ||
+	       (is_string_column(was) && is_string_column(&c->column));
+}
+
 static void inherit_column(struct layout_column *c)
 {
 	const struct layout_column *was = c->previous;

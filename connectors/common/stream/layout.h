@@ -84,6 +84,8 @@ void layout_accept(struct layout *l);
 /* The table has a successor, whose fields are in another order. Assigns them
  * again, and keeps the changes that are still to be reported. */
 void layout_renumber(struct layout *l, struct arena *arena);
+/* Does a conversion from c->previous to c either keep each value or fail? */
+bool layout_converts_exactly(const struct layout_column *c);
 /* Do both have the same columns, apart from their IDs? */
 bool layout_is_same(const struct layout *a, const struct layout *b);
 
