@@ -136,10 +136,11 @@ static struct apply_turn wait_for_dead_letters(struct apply *a)
 	return end_step(APPLY_WAIT_US);
 }
 
-/* The checkpoint must not pass a row before the ledger has its dead letter. */
+/* The checkpoint must not pass a row before the ledger has its dead letter or
+ * notice. */
 static struct apply_turn phase_dlq(struct apply *a)
 {
-	if (dlq_is_pending(a) && !dlq_commit(a))
+	if ((dlq_is_pending(a) && !dlq_commit(a)) || !dlq_commit_notices(a))
 		return wait_for_dead_letters(a);
 	return go_to(a->group.is_prepared && !a->large.is_rolled_back
 			     ? APPLY_REPLAY

@@ -11,8 +11,11 @@
 #include "connectors/interface/connector.h"
 #include "node/task/apply/dlq/internal.h"
 #include "node/task/apply/read/read.h"
+#include "node/task/apply/target/target.h"
 #include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
+
+enum { NOTICE_REPEAT_US = 1000 * 1000 };
 
 static struct dlq_entry *letter_add(struct dlq_entries *l,
 				    enum dlq_entry_kind kind, size_t row)
@@ -446,6 +449,7 @@ static void refuse_key(struct apply *a, size_t row,
 static void skip_truncate(struct apply *a, size_t row, const char *why)
 {
 	const char *table = a->group.rows[row].table->side->table;
+	struct dlq_notices *l = &a->dlq->notices;
 	struct err_subject about = {0};
 
 	snprintf(about.table, sizeof about.table, "%s", table);
@@ -455,6 +459,28 @@ static void skip_truncate(struct apply *a, size_t row, const char *why)
 		"because the target rejected the event: %s",
 		table, SCRUB_TEXT(a->spec->catalog, ERR_DATA, why));
 	a->group.is_excluded[row] = true;
+	l->table_ids =
+		mem_room(l->table_ids, l->n, &l->cap, sizeof *l->table_ids);
+	l->table_ids[l->n++] = a->group.rows[row].table->table->id;
+}
+
+bool dlq_commit_notices(struct apply *a)
+{
+	static const char text[] =
+		"the target rejected a TRUNCATE event, so consumers keep the rows; "
+		"remove them there, and use DELETE instead";
+	struct dlq_notices *l = &a->dlq->notices;
+
+	for (; l->n; l->n--, l->due_us = 0) {
+		const bool is_due = apply_now(a) >= l->due_us;
+
+		if (is_due)
+			l->due_us = apply_now(a) + NOTICE_REPEAT_US;
+		if (!target_report_loss(a, l->table_ids[l->n - 1],
+					is_due ? text : NULL))
+			return false;
+	}
+	return true;
 }
 
 void dlq_take_rejects(struct apply *a, const struct apply_rejects *rejects)

@@ -30,6 +30,7 @@ void dlq_stage_free(struct apply *a)
 	dlq_clear(a);
 	free(a->dlq->letters.list);
 	free(a->dlq->letters.replays);
+	free(a->dlq->notices.table_ids);
 	retry_sample_free(&a->dlq->auto_replay.backoff);
 	free(a->dlq);
 }

@@ -47,6 +47,9 @@ void dlq_written(struct apply *a, uint64_t n);
 void dlq_check_group(struct apply *a);
 /* Makes dead letters or differences of the rejected rows of apply.sent. */
 void dlq_take_rejects(struct apply *a, const struct apply_rejects *rejects);
+/* Proposes a notice of possible loss for each rejected TRUNCATE event. Returns
+ * true when all are stored. */
+bool dlq_commit_notices(struct apply *a);
 /* Returns true if this key has a dead letter that is not being replayed. */
 bool dlq_has_key(const struct apply *a, const struct apply_row *row,
 		 struct bytes key);

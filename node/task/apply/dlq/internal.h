@@ -56,8 +56,16 @@ struct auto_replay {
 	struct retry_sample backoff; /* for all other codes */
 };
 
+/* Tables with a skipped TRUNCATE whose notice is not stored yet. */
+struct dlq_notices {
+	uint32_t *table_ids;
+	size_t n, cap;
+	int64_t due_us; /* the last one is proposed again then */
+};
+
 struct dlq_stage {
 	struct dlq_entries letters;
+	struct dlq_notices notices;
 	struct auto_replay auto_replay;
 	/* No entry up to this one corrects a row of the full queue. */
 	uint64_t looked_ahead;

@@ -117,9 +117,9 @@ static void read_notice_index(const struct kv *kv, void *arg)
 	q->index = loss_index(kv, q->table, q->connection_id);
 }
 
-static bool report_loss(void *ctx, uint32_t table_id, const char *text)
+bool target_report_loss(void *apply, uint32_t table_id, const char *text)
 {
-	struct apply *a = ctx;
+	struct apply *a = apply;
 	struct notice_query q = {
 		.table = catalog_table(a->spec->catalog, table_id),
 		.connection_id = apply_connection(a)};
@@ -174,7 +174,7 @@ int target_prepare(struct apply *a, struct apply_setup *setup, struct err *e)
 	target_describe(a, setup);
 	setup->ctx = a;
 	setup->is_slow = report_slow;
-	setup->report_loss = report_loss;
+	setup->report_loss = target_report_loss;
 	a->translate =
 		translate_apply_new(a->spec->connector, setup, &a->handle);
 	return target_compile(a, e);

@@ -29,6 +29,8 @@ int target_compile(struct apply *a, struct err *e);
 int target_prepare(struct apply *a, struct apply_setup *setup, struct err *e);
 /* Fills in the same fields for a prepared target, except for the callbacks. */
 void target_describe(const struct apply *a, struct apply_setup *setup);
+/* Implements apply_setup.report_loss. */
+bool target_report_loss(void *apply, uint32_t table_id, const char *text);
 /* See apply_setup.is_replica_mode. */
 bool target_is_replica_mode(const struct apply *a);
 /* Connects, fences out former owners, and returns the checkpoint in
