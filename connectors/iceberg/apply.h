@@ -25,6 +25,7 @@ struct ice_target {
 				  then */
 	int64_t purged_sequence; /* the last purge that this session has done */
 	bool is_compact_when_busy, is_compact_when_idle;
+	bool is_look_due; /* whatever refreshed_us says */
 	bool has_expired; /* in its last step, so a compaction comes next */
 	bool is_cleaned;  /* of what earlier sessions have left behind */
 };
@@ -73,6 +74,7 @@ int ice_monitor_checkpoint(struct apply_handle *h, uint64_t *out,
 			   struct err *e);
 int ice_monitor_look(struct apply_handle *h, size_t table,
 		     struct apply_sight *out, struct err *e);
+void ice_monitor_expire_cache(struct apply_handle *h);
 /* Loads the table's metadata again, before something is staged. */
 int ice_target_refresh(struct ice_target *t, struct err *e);
 /* Notes that the table has new rows, which may need maintenance. */

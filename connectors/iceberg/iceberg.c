@@ -139,5 +139,6 @@ const struct connector connector_iceberg = {
 		  .references.list_dependencies = list_dependencies,
 		  .references.is_referenced = is_referenced,
 		  .monitor.checkpoint = ice_monitor_checkpoint,
-		  .monitor.look = ice_monitor_look},
+		  .monitor.look = ice_monitor_look,
+		  .monitor.expire_cache = ice_monitor_expire_cache},
 };

@@ -25,6 +25,7 @@ enum {
 int ice_target_refresh(struct ice_target *t, struct err *e)
 {
 	t->refreshed_us = connector_now_us();
+	t->is_look_due = false;
 	return ice_takeover_refresh(&t->table, e);
 }
 
@@ -189,8 +190,9 @@ int ice_monitor_look(struct apply_handle *h, size_t table,
 
 	if (!t->is_taken_over)
 		return err_set(e, ERR_BUSY, "the table is switched off");
-	if (!t->is_in_group && age_us > LOOK_US &&
-	    age_us > (int64_t)h->n_targets * SECOND_US) {
+	if (!t->is_in_group &&
+	    (t->is_look_due || (age_us > LOOK_US &&
+				age_us > (int64_t)h->n_targets * SECOND_US))) {
 		const int rc = ice_target_refresh(t, e);
 
 		/* The next session finds out what is wrong. */
@@ -204,4 +206,10 @@ int ice_monitor_look(struct apply_handle *h, size_t table,
 				       t->table.progress.generation) |
 			 1};
 	return 0;
+}
+
+void ice_monitor_expire_cache(struct apply_handle *h)
+{
+	for (size_t i = 0; i < h->n_targets; i++)
+		h->targets[i].is_look_due = true;
 }

@@ -4,8 +4,10 @@
 #include <stdlib.h>
 
 #include "cluster/core/delivery/sync_hold.h"
+#include "connectors/interface/connector.h"
 #include "node/admin/admin.h"
 #include "node/admin/wait_progress.h"
+#include "node/define/define.h"
 #include "node/task/history/event.h"
 #include "proto/level.h"
 
@@ -126,6 +128,21 @@ static void report_wait_progress(struct admin *admin,
 }
 
 /* -- the steps that enter the log ------------------------------------------ */
+/* Such a target may not have noticed yet that one of its tables is gone. */
+static bool has_caching_target(const struct catalog *catalog,
+			       const Synod__Definition__Sync *sync)
+{
+	for (size_t i = 0; i < sync->n_connection_ids; i++) {
+		const struct connector *k = connectors_find(
+			catalog_connection(catalog, sync->connection_ids[i])
+				->type);
+
+		if (k && k->apply.monitor.expire_cache)
+			return true;
+	}
+	return false;
+}
+
 static void mark_sources(struct admin *admin, struct door_request *request,
 			 const Synod__Definition__Sync *sync)
 {
@@ -137,6 +154,8 @@ static void mark_sources(struct admin *admin, struct door_request *request,
 	     rest; rest &= rest - 1)
 		ids[body.n_asked_ids++] = connection_first(rest);
 	body.asked_ids = ids;
+	if (has_caching_target(runner_catalog(admin->run), sync))
+		body.counted_sync_id = sync->id;
 	admin_do(admin, request, &body.base, "", "synodctl status");
 }
 

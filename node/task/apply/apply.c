@@ -211,7 +211,7 @@ static struct apply_turn wait_for_rows(struct apply *a, bool has_more,
 		apply_note_progress(a);
 	else if (has_advanced)
 		stall_note_work(&a->stall);
-	if (has_more)
+	if (has_more || (monitor_is_pending(a) && !a->large.is_on))
 		return end_step(0);
 	if (delay_us)
 		return end_step(delay_us < wait_us ? delay_us : wait_us);
@@ -446,6 +446,8 @@ bool apply_settle(struct apply *a)
 		(flight != FLIGHT_NONE && flight != FLIGHT_ASYNC);
 	struct err e = {0};
 
+	if (monitor_is_pending(a))
+		return false;
 	if (!a->spec->connector->apply.durability.flush ||
 	    a->settled == a->applied)
 		return true;

@@ -46,6 +46,9 @@ bool restored_skip_log(struct apply *a);
 /* -- monitor.c: one-way replicas ------------------------------------------- */
 /* Returns 1 while nothing may be written, or ERR_CLOSED to reopen. */
 int monitor_step(struct apply *a, struct err *e);
+/* Returns true while the task must not report progress, because `sync wait`
+ * could then overlook a loss. */
+bool monitor_is_pending(const struct apply *a);
 /* Forgets all observations, because others write the target in shadow mode. */
 void monitor_reset(struct apply *a);
 /* Call it if the log no longer has the next entry. Returns true if the replica

@@ -81,8 +81,9 @@ struct monitor {
 	size_t n, next;
 	bool is_fresh;  /* it has not been inspected in this session */
 	bool continues; /* that inspection skips the tables that are known */
-	int64_t stepped_us; /* the last monitor_step() */
-	bool has_loss;      /* a loss is not in the ledger yet */
+	uint64_t answered_index; /* the last request for an inspection */
+	int64_t stepped_us;      /* the last monitor_step() */
+	bool has_loss;           /* a loss is not in the ledger yet */
 	/* Unless skip_to is 0, the task resumes after that entry, from this
 	 * checkpoint, once the loss is committed. */
 	uint64_t skip_to, applied;

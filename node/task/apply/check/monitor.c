@@ -32,6 +32,7 @@ struct inspection {
 	struct reader_handle *reader; /* NULL: none was needed yet */
 	bool is_first;                /* of the session; samples are skipped */
 	bool is_replaced;             /* a table has been replaced */
+	bool is_requested;            /* it covers all tables in one step */
 };
 
 /* A connector without apply.monitor.find has no first and last key and no
@@ -39,6 +40,23 @@ struct inspection {
 static bool has_only_stamps(const struct apply *a)
 {
 	return !a->spec->connector->apply.monitor.find;
+}
+
+/* `sync wait` asks for this, because a cache may hide a loss for seconds. */
+static bool is_inspection_requested(const struct apply *a)
+{
+	return a->spec->connector->apply.monitor.expire_cache &&
+	       a->ports->count_request &&
+	       a->ports->count_request(a->ports->ctx) >
+		       a->check->monitor.answered_index;
+}
+
+bool monitor_is_pending(const struct apply *a)
+{
+	const struct monitor *x = &a->check->monitor;
+
+	return x->is_on && a->spec->connector->apply.monitor.expire_cache &&
+	       (x->is_fresh || x->has_loss || is_inspection_requested(a));
 }
 
 /* -- the tables ------------------------------------------------------------ */
@@ -650,10 +668,11 @@ static int inspect_unknown(struct inspection *l, struct err *e)
 	return rc;
 }
 
-static int inspect_replica(struct apply *a, struct err *e)
+static int inspect_replica(struct apply *a, bool is_requested, struct err *e)
 {
 	struct monitor *x = &a->check->monitor;
-	struct inspection l = {.a = a, .is_first = x->is_fresh};
+	struct inspection l = {
+		.a = a, .is_first = x->is_fresh, .is_requested = is_requested};
 	const int64_t from_us = apply_now(a);
 	const int64_t end_us = from_us + (int64_t)LIMIT_SIGHT_TURN_MS * 1000;
 	size_t n_intact = x->next;
@@ -675,7 +694,8 @@ static int inspect_replica(struct apply *a, struct err *e)
 		n_intact += !x->has_loss;
 		/* Related tables must be reported together, or child rows would
 		 * arrive without their parents. */
-		if (!l.is_first && !x->has_loss && apply_now(a) > end_us)
+		if (!l.is_first && !l.is_requested && !x->has_loss &&
+		    apply_now(a) > end_us)
 			break;
 	}
 	/* The loss may have hit these after they were checked. */
@@ -702,6 +722,21 @@ static int inspect_replica(struct apply *a, struct err *e)
 		       : 0;
 }
 
+/* Returns 1 after it, so that the task reports its progress before it can read
+ * another request. */
+static int inspect_on_request(struct apply *a, struct err *e)
+{
+	struct monitor *x = &a->check->monitor;
+
+	a->spec->connector->apply.monitor.expire_cache(a->handle);
+	x->next = 0;
+	const int rc = inspect_replica(a, true, e);
+
+	if (rc == 0)
+		x->answered_index = a->ports->count_request(a->ports->ctx);
+	return rc ? rc : 1;
+}
+
 int monitor_step(struct apply *a, struct err *e)
 {
 	struct monitor *x = &a->check->monitor;
@@ -709,12 +744,15 @@ int monitor_step(struct apply *a, struct err *e)
 	if (!x->is_on)
 		return 0;
 	x->stepped_us = apply_now(a);
-	const bool is_between = !a->group.is_prepared && !a->large.is_on &&
-				!apply_defers_checks(a);
+	const bool is_writing = a->group.is_prepared || a->large.is_on;
+	const bool is_between = !is_writing && !apply_defers_checks(a);
+
 	if (x->has_loss && !x->is_fresh) {
 		monitor_report(a);
+	} else if (!x->is_fresh && !is_writing && is_inspection_requested(a)) {
+		return inspect_on_request(a, e);
 	} else if (x->is_fresh || (is_between && apply_now(a) >= x->due_us)) {
-		int rc = inspect_replica(a, e);
+		int rc = inspect_replica(a, false, e);
 		if (rc)
 			return rc;
 	} else if (is_between && x->has_unread &&
