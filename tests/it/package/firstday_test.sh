@@ -1,10 +1,11 @@
 #!/bin/sh
-# sh firstday_test.sh CMAKE BUILD VERSION here|fresh|move   runs the section
-# "Install a three-node cluster" of docs/operations/install.md as written, then
-# checks the package's other guarantees.
+# sh firstday_test.sh CMAKE BUILD VERSION here|fresh|checklist|move   runs the
+# section "Install a three-node cluster" of docs/operations/install.md as written,
+# then checks the package's other guarantees.
 #
 # here: the roots are overlays of this machine's. fresh: of a new Debian with
 # nothing in it, which proves Depends, and the tarball; that needs the mirror.
+# checklist: like here, but it then follows docs/operations/production.md.
 # move: like here, but the cluster grows from `synodctl replicate` (move.sh).
 #
 # A block of sh runs once and has to succeed. One that a block of text follows
@@ -92,11 +93,12 @@ shows() {
 	done
 }
 
-# read_handbook PAGE HEADING. The blocks as files 10.sh, 11.text, ... A
+# read_handbook PAGE [HEADING]. The blocks as files 10.sh, 11.text, ... A
 # command that asks for the password gets one of its own, so that each has its answer.
 read_handbook() {
+	rm -rf blocks
 	mkdir blocks
-	awk -v heading="## $2" '/^## / { is_ours = $0 == heading }
+	awk -v heading="${2:-}" '/^## / { is_ours = !heading || $0 == "## " heading }
 		!is_ours { next }
 		/^```$/ { kind = ""; next }
 		/^```/ { kind = substr($0, 4); n++; next }
@@ -267,6 +269,24 @@ check_removal() {
 	says '/var/lib/synod and the account synod were kept'
 }
 
+check_production() {
+	read_handbook operations/production.md
+	follow_handbook
+	for server in 10.0.0.8 10.0.0.9; do
+		shows 50GB sql $server postgres 'SHOW max_slot_wal_keep_size'
+	done
+	for i in 1 2 3; do
+		must on $i 'test -e /etc/systemd/system/timers.target.wants/synod-backup.timer'
+		must at_desk "curl -fsSk https://10.0.0.$i:7420/metrics"
+		[ $i -ne 1 ] || grep -q '^synod_backup_last_success_timestamp_seconds.* [1-9]' said ||
+			fail 'n1 reports no backup'
+	done
+	must at_desk 'cat cluster.yaml; openssl x509 -in certs/vera.crt -noout -text'
+	says 'between:'
+	says viewer
+	rows_flow production
+}
+
 # The node goes on from the tarball, on a host without the libraries.
 check_tarball() {
 	must on 3 'apt-get autoremove -y --purge'
@@ -287,7 +307,7 @@ if [ "$kind" = move ]; then
 	. "$here/move.sh"
 	exit
 fi
-[ "$kind" = here ] || must at_desk 'apt-get install -y postgresql-client'
+[ "$kind" != fresh ] || must at_desk 'apt-get install -y postgresql-client'
 read_handbook operations/install.md 'Install a three-node cluster'
 n_commands=$(count_commands)
 [ "$n_commands" -le $commands_max ] || fail "$n_commands commands"
@@ -295,7 +315,8 @@ follow_handbook
 rows_flow first
 echo "the first day took $n_commands commands"
 checks="installed backup lost_disks upgrade renewal removal"
-[ "$kind" = here ] || checks="installed backup upgrade renewal join authority removal tarball"
+[ "$kind" != fresh ] || checks="installed backup upgrade renewal join authority removal tarball"
+[ "$kind" != checklist ] || checks=production
 for check in $checks; do
 	echo "$check"
 	"check_$check"

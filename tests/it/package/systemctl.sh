@@ -56,6 +56,10 @@ daemon-reload | '--system daemon-reload') ;;
 	ln -sf $unit $wants
 	runs || start
 	;;
+'enable --now synod-backup.timer')
+	mkdir -p /etc/systemd/system/timers.target.wants
+	ln -sf "${unit%/*}/$3" /etc/systemd/system/timers.target.wants
+	;;
 'try-reload-or-restart synodd') ! runs || kill -HUP "$(cat /run/synodd.pid)" ;;
 'restart synodd') stop && start ;;
 'stop synodd') stop ;;
