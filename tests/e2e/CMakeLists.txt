@@ -283,11 +283,6 @@ add_test(NAME e2e.demo_migrate
   COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/demo_test.sh --migrate)
 set_tests_properties(e2e.demo e2e.demo_postgres e2e.demo_api e2e.demo_migrate
   PROPERTIES LABELS it TIMEOUT 900 RUN_SERIAL ON)
-
-# So are the commands of the pages for a newcomer.
-add_test(NAME e2e.pages COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/pages_test.sh
-  $<TARGET_FILE:synodd> $<TARGET_FILE:synodctl>)
-set_tests_properties(e2e.pages PROPERTIES LABELS it TIMEOUT 900 RUN_SERIAL ON)
 synod_runs(it synodd synodctl)
 
 synod_test(e2e.compare LABELS it TIMEOUT 300

@@ -1,7 +1,7 @@
 """A real dbt project runs under `sync wait --hold` while the source is written.
 
-The Iceberg case follows docs/guides/warehouse.md. It takes the commands and
-files from that page, and replaces only the addresses and the time.
+The Iceberg case follows docs/guides/nightly-load-to-dbt.md. It takes the commands
+and files from that page, and replaces only the addresses and the time.
 """
 
 import datetime
@@ -142,15 +142,11 @@ class Dbt(ReplicateStory):
     def read_guide(self, lake):
         """Returns an iterator over the guide's code blocks."""
         storage = lake.catalog.storage.options()
-        text = (SOURCE / "docs/guides/warehouse.md").read_text()
+        text = (SOURCE / "docs/guides/nightly-load-to-dbt.md").read_text()
         for printed, actual in (
-                ("=KEY", f"={storage['access_key']}"), ("=SECRET", f"={storage['secret_key']}"),
-                ("postgres://app@db1/shop", f"{url(self.source)} --yes"),
-                ("iceberg://lake.example.com", f"iceberg+{lake.catalog.url}"),
                 ("https://lake.example.com", lake.catalog.url),
-                ("s3://lake/warehouse", f"{lake.path}&endpoint={storage['endpoint']}"),
                 ("region: eu-central-1", f"endpoint: {storage['endpoint']}"),
-                ("eu-central-1", storage["region"]), ("02:00", '"$RUN"')):
+                ("02:00", '"$RUN"')):
             self.assertIn(printed, text)
             text = text.replace(printed, actual)
         self.env.update({f"PYICEBERG_CATALOG__LAKE__S3__{key}": storage[option] for key, option in (
@@ -183,10 +179,11 @@ class Dbt(ReplicateStory):
         lake.namespace = "shop"
         blocks = self.read_guide(lake)
         self.run_old_job(lake)
-        process = self.spawn("replicate", ["sh", "-ec", next(blocks).replace(
-            "synodctl", "exec synodctl")], env=self.env, cwd=self.dir)
-        self.logs[process] = self.dir / "replicate.log"
-        self.expect(process, "Streaming changes")
+        storage = lake.catalog.storage.options()
+        self.env.update(AWS_ACCESS_KEY_ID=storage["access_key"], AWS_REGION=storage["region"],
+                        AWS_SECRET_ACCESS_KEY=storage["secret_key"])
+        process = self.start(url(self.source), f"iceberg+{lake.catalog.url}?namespace=shop"
+                             f"&path={lake.path}&endpoint={storage['endpoint']}")
         self.env["SYNODCTL_ENDPOINT"] = re.search(
             r"SYNODCTL_ENDPOINT='?([^'\s]+)", self.logs[process].read_text())[1]
         self.shell(next(blocks))

@@ -1,8 +1,9 @@
 """Iceberg tables hold the source's rows, as PyIceberg, Spark and chDB read them."""
 
-from harness import Mariadb, Sqlite, main, wait_until
+from harness import BUILD, Mariadb, Postgres, Sqlite, Story, main, wait_until
 from harness.iceberg import Lake
 from harness.iceberg_story import IcebergStory, Shop
+from harness.pages import Reader, addresses, lake_addresses
 
 # PostgreSQL leaves such a value out of an update that does not change it.
 LARGE = "(SELECT string_agg(md5(i || '/' || {}), '') FROM generate_series(1, 300) i)"
@@ -389,6 +390,29 @@ class Partitions(IcebergStory):
                    or self.assert_transform("bucket[4]") or True, "the new partitioning")
         self.write("DELETE FROM item WHERE id IN (1, 15)", "item")
         self.assert_all_read("item")
+
+
+class Guide(Story):
+    def test_short_feed_a_warehouse(self):
+        lake, db1 = Lake(self), Postgres(self)
+        shop = db1.database("shop")
+        shop.sql("CREATE TABLE orders (id bigint PRIMARY KEY, total bigint);"
+                 "INSERT INTO orders VALUES (1, 10), (2, NULL)")
+        reader = Reader(self, {**addresses(db1=db1), **lake_addresses(lake)},
+                        AWS_EC2_METADATA_DISABLED="true")
+        reader.install("python3", BUILD.parent / "pyiceberg/bin/python")
+        page = reader.open("guides/warehouse.md")
+        page.follow(until="## 2.")
+        first = reader.terminal
+        first.wait_lines(page.start())
+        reader.open_terminal()
+        page.follow(until="## Remove the replication")
+        first.interrupt()
+        reader.terminal = first
+        page.follow()
+
+        self.assertEqual(lake.rows("orders", ["id", "total"]), [("1", "10"), ("2", None), ("9001", "250")])
+        self.assertEqual(shop.sql("SELECT slot_name FROM pg_replication_slots"), [])
 
 
 if __name__ == "__main__":
