@@ -1,4 +1,5 @@
-"""claims.py BUILD: CI runs an end-to-end test of each claim in the README."""
+"""claims.py BUILD: CI runs an end-to-end test of each claim in the README, the overview
+and the list of connectors, and the README's figures are those of the benchmarks."""
 
 import re
 import sys
@@ -10,22 +11,44 @@ sys.path.insert(0, str(manual.ROOT / "tests"))
 from runner import catalog  # noqa: E402
 
 PAGE = manual.ROOT / "docs/internals/claims.md"
-README = manual.read(manual.ROOT / "README.md")
+README, OVERVIEW, CONNECTORS, BENCHMARKS = (
+    manual.read(manual.ROOT / name)
+    for name in (
+        "README.md",
+        "docs/overview.md",
+        "docs/connectors/README.md",
+        "docs/reference/benchmarks.md",
+    )
+)
+CLAIMS = " ".join((README + OVERVIEW + CONNECTORS).split())
 TESTS = catalog.registered(Path(sys.argv[1]))
 TIERS = catalog.first_tiers(TESTS)
 
 
-def section(title):
-    return README.split(f"\n## {title}\n")[1].split("\n## ")[0]
+def section(page, title):
+    return page.split(f"\n## {title}\n")[1].split("\n## ")[0]
 
 
 def required_claims():
-    yield from re.findall(r"^- \*\*(.+?)\.\*\*", section("Guarantees"), re.M)
-    for cells in manual.table_rows(section("Supported systems")):
-        names = re.sub(r"\[(.*?)\]\(.*?\)", r"\1", cells[0])
-        for name in re.split(r"[,;()]|\b(?:and others|or|from|to)\b", names):
-            if name.strip():
-                yield name.strip()
+    yield from re.findall(r"^- \*\*(.+?)\.\*\*", section(OVERVIEW, "Guarantees"), re.M)
+    for text in README.split("\n## ")[0], section(OVERVIEW, "Templates"), CONNECTORS:
+        rows = list(manual.table_rows(text))
+        assert rows, "a table of claims was not found"
+        for cells in rows:
+            yield from re.split(", | and ", re.sub(r"\[(.*?)\]\(.*?\)", r"\1", cells[0]))
+
+
+def figures(cells):
+    return set(re.findall(r"\d+(?:[,.]\d+)*", " ".join(cells)))
+
+
+def check_figures():
+    rows = list(manual.table_rows(BENCHMARKS))
+    # Some tables give the system that is compared in the next row.
+    measured = [figures(first + second) for first, second in zip(rows, rows[1:] + [[]])]
+    for name, *cells in manual.table_rows(section(README, "Performance")):
+        if not any(figures(cells) <= row for row in measured):
+            yield f"README.md: the benchmarks do not have the figures of: {name}"
 
 
 def check():
@@ -33,8 +56,8 @@ def check():
     for claims, tests in manual.table_rows(manual.read(PAGE)):
         for claim in claims.split(", "):
             covered.add(claim)
-            if claim not in " ".join(README.split()):
-                yield f"the README does not say: {claim}"
+            if claim not in CLAIMS:
+                yield f"no page says: {claim}"
         for name in re.findall(r"`(.*?)`", tests) or [tests]:
             if name not in TESTS or not TESTS[name].has("it", "chaos"):
                 yield f"{claims}: there is no end-to-end test named '{name}'"
@@ -42,7 +65,7 @@ def check():
                 yield f"{claims}: CI does not run {name}; add it to tests/tiers.txt"
     for claim in required_claims():
         if claim not in covered:
-            yield f"this claim of the README has no test: {claim}"
+            yield f"this claim has no test: {claim}"
 
 
-manual.finish(f"{manual.place(PAGE, 1)}: {problem}" for problem in check())
+manual.finish([*(f"{manual.place(PAGE, 1)}: {problem}" for problem in check()), *check_figures()])
