@@ -2,6 +2,8 @@
 
 Identifiers and comments in older code still use these terms. Text that a user reads uses the
 standard ones. Names that programs read, such as label values, are exempt in backticks.
+
+Also keeps old releases off every page of the manual except the upgrade page.
 """
 
 import re
@@ -31,6 +33,20 @@ PATTERNS = [
     for term, better in RETIRED.items()
 ]
 PRODUCT = ("base", "cluster", "connectors", "node", "proto")
+
+UPGRADE_PAGE = manual.ROOT / "docs/operations/upgrade.md"
+MINOR = int(re.search(r"synod VERSION 0\.(\d+)", manual.read(manual.ROOT / "CMakeLists.txt"))[1])
+OLD_RELEASE = re.compile(
+    "|".join(
+        (
+            r"(?<![\d.])0\.(%s)\.0(?!\.?\d)" % "|".join(map(str, range(1, MINOR))),
+            r"feature (version|level)",
+            r"(old|older|earlier|previous) (releases?\b(?! series)|versions? of Synod)",
+            r"all nodes (are|have been) upgraded",
+        )
+    ).replace(" ", r"\s+"),
+    re.I,
+)
 
 C_STRING = r'"(?:[^"\\\n]|\\.)*"'
 # Comments and character constants match too, so that quotes in them start no string.
@@ -76,10 +92,24 @@ def retired_terms(text):
             yield text.count("\n", 0, match.start()), f'retired term "{term}"; write: {better}'
 
 
+def old_releases():
+    for page in manual.user_pages():
+        if page != UPGRADE_PAGE:
+            text = manual.read(page)
+            for match in OLD_RELEASE.finditer(text):
+                at = manual.place(page, manual.line_at(text, match.start()))
+                yield f'{at}: "{" ".join(match[0].split())}" belongs in {UPGRADE_PAGE.name}'
+
+
+def retired_terms_in_use():
+    for path, line, text in texts():
+        for offset, problem in retired_terms(text):
+            yield f"{manual.place(path, line + offset)}: {problem}"
+
+
 assert list(retired_terms(c_text('"it is kept in "\n\t"step"')))
 assert not list(retired_terms("a healthy `door`"))
-manual.finish(
-    f"{manual.place(path, line + offset)}: {problem}"
-    for path, line, text in texts()
-    for offset, problem in retired_terms(text)
-)
+for sentence in ("Before 0.3.0.", "needs feature\nversion 5", "Earlier releases did"):
+    assert OLD_RELEASE.search(sentence), sentence
+assert not OLD_RELEASE.search("10.0.1.0, 0.1.0.7, libraft 0.15.0 and older MariaDB releases")
+manual.finish([*retired_terms_in_use(), *old_releases()])
