@@ -106,6 +106,8 @@ static void describe_first_run(const Synod__Admin__TableVerification *v,
 		output_put_duration((uint64_t)(v->next_us - now_us), wait);
 		phrase_add(buf, cap, ", scheduled verification starts in %s",
 			   wait);
+	} else if (v->next_us) {
+		phrase_add(buf, cap, ", scheduled verification starts soon");
 	} else {
 		phrase_add(buf, cap, ", no result is recorded yet");
 	}

@@ -321,6 +321,9 @@ static void test_a_new_table_awaits_its_scheduled_verification(void **state)
 	assert_done(f, ONE "doctor");
 	assert_contains(f->out,
 			"items: pending, scheduled verification starts in 50");
+	v->next_us = f->world.now_us;
+	assert_done(f, ONE "doctor");
+	assert_contains(f->out, "scheduled verification starts soon");
 	assert_done(f, ONE "verify status stock");
 	assert_contains(f->out,
 			"the first scheduled verification has not started");
