@@ -11,6 +11,8 @@ COMMANDS = {(c["noun"], c["verb"]): c for c in TABLES["commands"]}
 FORMER = {tuple(c["id"].split(".")): c for c in TABLES["commands"]
           if "." in c["id"] and c["id"] != f"{c['noun']}.{c['verb']}"}
 COMMANDS |= FORMER
+# Only these pages may use a former name of a command or flag.
+HISTORICAL = {"docs/operations/upgrade.md", "docs/reference/commands.md"}
 NOUNS = {noun for noun, _ in COMMANDS}
 
 CALL = re.compile(r"(?<![\w-])synodctl +(?=-|[a-z][a-z-]*\b(?![./]))(?!synod)(?=(.*))")
@@ -32,7 +34,13 @@ def flags_of(flags):
     return found
 
 
-def problem_of(line):
+def former_flag(command, name):
+    """Returns the flag of the command that was once called `name`, or None."""
+    flags = command["flags"] if command else []
+    return next((f for f in flags if f["former"] and name == "--" + f["former"]), None)
+
+
+def problem_of(line, allows_former):
     """What is wrong with the text that follows `synodctl`, or None."""
     line = END.split(QUOTED.sub("VALUE", line))[0]
     words = (word.strip("[],.:") for word in line.split())
@@ -45,6 +53,8 @@ def problem_of(line):
             name = word.partition("=")[0] if word[1] == "-" else word[:2]
             if name not in flags:
                 return f"unknown flag {name}"
+            if not allows_former and (flag := former_flag(command, name)):
+                return f"former name of --{flag['name']}"
             if flags[name] and name == word:
                 next(words, None)
         elif command:
@@ -57,6 +67,8 @@ def problem_of(line):
             command = COMMANDS.get((noun, word) if noun else (word, None))
             if noun and not command:
                 return f"unknown command {noun} {word}"
+            if not allows_former and (noun, word) in FORMER:
+                return f"former name of {command['noun']} {command['verb']}"
             noun = word
             flags.update(flags_of(command["flags"]) if command else {})
     return None
@@ -83,18 +95,22 @@ def code_of(text):
         yield manual.line_at(text, match.start()), match[1]
 
 
-def problems_in(text):
+def problems_in(text, allows_former=False):
     for line, code in code_of(text):
         for match in CALL.finditer(code):
-            if problem := problem_of(match[1]):
+            if problem := problem_of(match[1], allows_former):
                 yield line, f"{problem}: synodctl {match[1][:80]}"
 
 
 for wrong in ("stauts", "dlq rerun 1", "-o json dlq list --al", "status \\\n  --al"):
     assert list(problems_in(f"```sh\nx | synodctl {wrong}\n```")), wrong
 assert list(problems_in("Run `dlq\nreplay --every`."))
+for former in ("reconcile run s", "sync compare s", "page token", "dlq list --count 5"):
+    assert list(problems_in(f"Run `{former}`.")), former
+    assert not list(problems_in(f"Run `{former}`.", allows_former=True)), former
 manual.finish(
     f"{manual.place(page, line)}: {problem}"
     for page in manual.user_pages()
-    for line, problem in problems_in(manual.read(page))
+    for line, problem in problems_in(manual.read(page),
+                                     str(page.relative_to(manual.ROOT)) in HISTORICAL)
 )
