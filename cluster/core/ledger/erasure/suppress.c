@@ -2,9 +2,14 @@
  * Handles what sources and targets report about a key after its erasure. That
  * is either the erased row, which is not delivered, or a new row with its key.
  */
+#include <inttypes.h>
+
+#include "base/phrase.h"
+#include "cluster/core/alerts/loss.h"
 #include "cluster/core/delivery/write_gate.h"
 #include "cluster/core/ledger/erasure/inner.h"
 #include "proto/codec.h"
+#include "proto/level.h"
 
 /* A change whose row has a tombstone. */
 struct late_change {
@@ -238,12 +243,49 @@ static void erase_alias(const struct late_change *q, struct bytes key)
 	(void)erasure_erase_row(q->t, key, &how);
 }
 
+/* Had the erased row left this source before the change? */
+static bool was_gone(const struct late_change *q)
+{
+	const bool gets_delete =
+		(find_peers(q->t->table) & q->source) && sent_deletes(q).first;
+
+	return !awaits_delete(q) &&
+	       (gets_delete || !(q->x.holders & q->source));
+}
+
+/* A row that is read in such a source was inserted without being captured,
+ * unless the database was restored. Synod cannot tell which, so it drops the
+ * row and raises a notice. */
+static void report_dropped_row(const struct late_change *q)
+{
+	const struct ledger_turn *t = q->t;
+	const struct loss loss = {.table_id = q->c->table_id,
+				  .time_us = t->time_us};
+
+	if (t->w->level < LEVEL_KEPT_ROWS || q->c->op != CHANGE_READ ||
+	    q->kind == TXN_RESTORE || !was_gone(q))
+		return;
+	char text[TASK_TEXT_MAX] = "";
+
+	phrase_add(
+		text, sizeof text,
+		"a row with a key of erasure %" PRIu64
+		" has appeared in %.63s without a captured insert; %s",
+		q->x.id, catalog_name(t->w->catalog, q->source_id, "?"),
+		find_peers(t->table) & q->source
+			? "it was deleted, so insert it again if it was a new row"
+			: "it is not replicated, so delete it there, "
+			  "and insert it again if it is a new row");
+	(void)loss_raise(t->w, &loss, text);
+}
+
 static void suppress_change(struct late_change *q)
 {
 	const struct change *c = q->c;
 	const bool is_gone = c->op == CHANGE_DELETE || c->op == CHANGE_ABSENT;
 	const connection_set receivers = find_receivers(q);
 
+	report_dropped_row(q);
 	if (!is_gone) {
 		q->x.holders |= q->source;
 		q->x.deleters &= ~q->source;

@@ -1,0 +1,84 @@
+"""Losses that no change names: `status` reports them, and stays OK without them."""
+
+import json
+
+from harness import Cluster, Sqlite, Story, main, wait_until
+from lost_position_test import drop_triggers
+
+
+def create(db, table, parent=None, check=""):
+    key = f", FOREIGN KEY (parent) REFERENCES {parent} (id) ON DELETE CASCADE" if parent else ""
+    db.sql(f"CREATE TABLE {table} (id integer PRIMARY KEY, parent integer, n integer {check}{key})")
+
+
+def ids(db, table):
+    return sorted(int(key) for key, in db.sql(f"SELECT id FROM {table}"))
+
+
+class LossStory(Story):
+    def define(self, a, b, sync, **options_of_b):
+        self.cluster.apply(json.dumps({
+            "synod": 1, "connections": {"a": a.options(), "b": b.options() | options_of_b},
+            "syncs": {"s": sync}}))
+
+    def status(self):
+        return self.cluster.run("status", "-o", "table").stdout
+
+    def events(self):
+        return self.cluster.run("events", "-n", "500").stdout
+
+    def notices(self):
+        shown = json.loads(self.cluster.run("sync", "show", "s", "-o", "json").stdout)
+        return [(notice["table"].split(".")[-1], notice["target"])
+                for notice in shown["summary"].get("notices", [])]
+
+    def expect_notice(self, table, target, text):
+        self.wait_equal(self.notices, [(table, target)], "the notice")
+        wait_until(lambda: text in self.status(), "status to show it")
+        self.cluster.ctl("sync", "acknowledge", "s", "--yes")
+        self.assertEqual(self.notices(), [])
+
+
+class Erasure(LossStory):
+    """Row 2 is erased, and then the triggers of a are lost."""
+
+    def resynchronize(self, sync, before="", meanwhile=""):
+        self.a, self.b = a, b = Sqlite(self, "a"), Sqlite(self, "b")
+        for db in a, b:
+            create(db, "person")
+        a.sql("INSERT INTO person (id) VALUES (1), (2)")
+        self.cluster = Cluster(self)
+        self.define(a, b, sync | {"tables": ["person"]})
+        self.wait_equal(lambda: ids(b, "person"), [1, 2])
+        a.sql(before + "SELECT 1")
+        self.cluster.ctl("erase", "--table", "person", "--key=2", "--yes")
+        a.sql("INSERT INTO person (id) VALUES (3)")
+        self.wait_equal(lambda: ids(b, "person"), [1, 3])
+        self.cluster.kill("n1")
+        drop_triggers(a)
+        a.sql(meanwhile + "INSERT INTO person (id) VALUES (4)")
+        self.cluster.start("n1")
+        wait_until(lambda: "gap_healed" in self.events(), "the resynchronization")
+        self.wait_equal(lambda: ids(b, "person"), [1, 3, 4])
+
+    def test_short_deleted_new_row_is_reported(self):
+        self.resynchronize({"between": ["a", "b"]}, meanwhile="INSERT INTO person (id) VALUES (2);")
+        self.wait_equal(lambda: ids(self.a, "person"), [1, 3, 4])
+        self.expect_notice("person", None, "has appeared in a without a captured insert")
+        self.a.sql("INSERT INTO person (id) VALUES (2)")
+        self.wait_equal(lambda: ids(self.b, "person"), [1, 2, 3, 4])
+        self.assertEqual(self.notices(), [])
+
+    def test_new_row_of_a_one_way_source_is_reported(self):
+        self.resynchronize({"from": "a", "to": "b"}, "DELETE FROM person WHERE id = 2;",
+                           "INSERT INTO person (id) VALUES (2);")
+        self.expect_notice("person", None, "it is not replicated, so delete it there")
+
+    def test_row_that_the_source_has_kept_is_no_loss(self):
+        self.resynchronize({"from": "a", "to": "b"})
+        self.assertIn("erased_row_present", self.events())
+        self.assertEqual(self.notices(), [])
+
+
+if __name__ == "__main__":
+    main()
