@@ -100,6 +100,7 @@ synod_module(synod_task
     apply/target/extra_columns.c
     apply/target/fk_graph.c
     apply/target/heartbeat.c
+    apply/target/notice.c
     apply/target/open_txn.c
     apply/target/session.c
     apply/target/transform.c

@@ -2,7 +2,7 @@
 
 import json
 
-from harness import Cluster, Sqlite, Story, main, wait_until
+from harness import Cluster, Postgres, Sqlite, Story, main, wait_until
 from lost_position_test import drop_triggers
 
 
@@ -78,6 +78,63 @@ class Erasure(LossStory):
         self.resynchronize({"from": "a", "to": "b"})
         self.assertIn("erased_row_present", self.events())
         self.assertEqual(self.notices(), [])
+
+
+class RepairJournal(LossStory):
+    """A cut-over replaces the rows of b, where Synod may not read table `sale`."""
+
+    def cut_over(self, rows_of_source):
+        a, b = Sqlite(self, "a"), Postgres(self).database("b")
+        for db in a, b:
+            create(db, "shop")
+        create(b, "sale", "shop")
+        a.sql(f"INSERT INTO shop (id, n) VALUES {rows_of_source}")
+        b.sql("INSERT INTO shop (id, n) VALUES (1, 0), (2, 0); INSERT INTO sale VALUES (1, 2, 0);"
+              "CREATE ROLE synod LOGIN; GRANT CREATE ON DATABASE b TO synod;"
+              "GRANT ALL ON shop TO synod")
+        self.cluster = Cluster(self)
+        for mode in "shadow", "live":
+            self.define(a, b, {"from": "a", "to": "b", "tables": ["shop"], "mode": mode},
+                        user="synod")
+        self.wait_equal(lambda: b.sql("SELECT id, n FROM shop ORDER BY id"),
+                        a.sql("SELECT id, n FROM shop ORDER BY id"))
+        return a, b
+
+    def test_cascade_to_an_unreadable_table_is_reported(self):
+        _, b = self.cut_over("(1, 1)")
+        self.assertEqual(ids(b, "sale"), [])
+        self.assertEqual(self.notices(), [("shop", "b")])  # It precedes the delete.
+        self.expect_notice("shop", "b", "could not read all of table public.sale")
+
+    def test_updates_and_ordinary_deletes_are_no_loss(self):
+        a, b = self.cut_over("(1, 1), (2, 1)")
+        self.assertTrue(self.cluster.ctl("reconcile", "journal")["result"])
+        self.cluster.ctl("reconcile", "run", "s")
+        a.sql("DELETE FROM shop WHERE id = 1")
+        self.wait_equal(lambda: ids(b, "shop"), [2])
+        self.assertEqual(self.notices(), [])
+
+
+class ConflictJournal(LossStory):
+    def test_rows_beyond_the_journal_are_reported(self):
+        a, b = Sqlite(self, "a"), Sqlite(self, "b")
+        for db in a, b:
+            create(db, "shop")
+            create(db, "sale", "shop")
+        a.sql("INSERT INTO shop (id) VALUES (1)")
+        self.cluster = Cluster(self, 1, "limits: { state: 16MiB }\n")
+        self.define(a, b, {"between": ["a", "b"], "tables": ["shop", "sale"]})
+        self.wait_equal(lambda: ids(b, "shop"), [1])
+        b.sql("UPDATE shop SET n = 1")
+        self.wait_equal(lambda: a.value("SELECT n FROM shop"), "1")
+        self.cluster.kill("n1")
+        drop_triggers(a)
+        a.sql("INSERT INTO sale (id, parent) VALUES " + ",".join(f"({i}, 1)" for i in range(20000)))
+        b.sql("DELETE FROM shop")
+        self.cluster.start("n1")
+        wait_until(lambda: "gap_healed" in self.events(), "the resynchronization")
+        self.assertIn("cascade_unverified", self.events())
+        self.expect_notice("sale", "a", "the conflict journal may lack some of the rows")
 
 
 if __name__ == "__main__":

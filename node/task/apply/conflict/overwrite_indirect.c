@@ -14,6 +14,7 @@
 #include "connectors/interface/connector.h"
 #include "node/task/apply/conflict/overwrite.h"
 #include "node/task/apply/dlq/dlq.h"
+#include "node/task/apply/target/target.h"
 #include "node/task/cascade/cascade_walk.h"
 #include "node/task/convert.h"
 #include "node/task/reconcile/rules.h"
@@ -105,6 +106,30 @@ static void warn_of_cascade(struct apply *a, const char *why)
 		catalog_name(a->spec->catalog, apply_connection(a), ""), why);
 }
 
+static void raise_unjournaled(struct apply *a, uint32_t table_id)
+{
+	notice_raise(
+		a, table_id,
+		"a delete or TRUNCATE was applied during a resynchronization, "
+		"and the conflict journal may lack some of the rows that it removed; "
+		"keep your latest backup");
+}
+
+/* A capture that is only unproven usually turns out to have missed nothing, so
+ * that does not justify a notice. */
+static bool is_gap_certain(const struct apply *a, const struct cascade_row *row)
+{
+	const struct indirect *x = a->conflict->overwrite.indirect;
+
+	for (size_t i = 0; i < x->n_writes; i++)
+		if (x->removals[i].risk >= RISK_SOURCE)
+			return true;
+	for (size_t i = 0; row->edge && i < a->tables.n; i++)
+		if (x->risks[i] >= RISK_SOURCE)
+			return true;
+	return false;
+}
+
 /* Says once for each walk that rows like this one are not reported. */
 static void warn_of_row(struct apply *a, const struct cascade_row *row,
 			const char *why)
@@ -123,6 +148,11 @@ static void warn_of_row(struct apply *a, const struct cascade_row *row,
 	if (x->has_warned || (is_truncate && !is_at_risk))
 		return;
 	x->has_warned = true;
+	const size_t place =
+		row->table < a->tables.n ? row->table : x->writes[0].table;
+
+	if (is_gap_certain(a, row))
+		raise_unjournaled(a, a->tables.list[place].table->id);
 	if (!is_truncate) {
 		warn_of_cascade(a, why);
 		return;
@@ -283,6 +313,19 @@ static enum overwrite_risk list_writes(struct overwrite_check *c,
 }
 
 /* -- starting a walk ------------------------------------------------------- */
+/* Any delete of the group may cascade. */
+static void warn_of_unknown_keys(struct apply *a, const char *why)
+{
+	const struct target_group *g = &a->group;
+
+	warn_of_cascade(a, why);
+	if (find_any_risk(a) != RISK_SOURCE)
+		return;
+	for (size_t i = 0; i < g->n_complete; i++)
+		if (!g->is_excluded[i] && is_delete(&g->rows[i]))
+			raise_unjournaled(a, g->rows[i].change.table_id);
+}
+
 /* If the foreign keys cannot be read, the graph has no edges. */
 static int refresh_graph(struct apply *a, struct indirect *x, struct err *e)
 {
@@ -304,7 +347,7 @@ static int refresh_graph(struct apply *a, struct indirect *x, struct err *e)
 	if (overwrite_is_transient(rc))
 		return err_copy(e, &why);
 	if (rc) {
-		warn_of_cascade(a, SCRUB(a->spec->catalog, &why));
+		warn_of_unknown_keys(a, SCRUB(a->spec->catalog, &why));
 		return 0;
 	}
 	cascade_graph_link(g);

@@ -100,6 +100,14 @@ static struct collected *add_row(struct apply *a, size_t table,
 	return out;
 }
 
+static void note_deleted_row(struct apply *a, size_t table)
+{
+	struct survey_table *t = &a->recorder->survey.tables[table];
+
+	if (t->unread_on_delete)
+		t->unread = t->unread_on_delete;
+}
+
 /* -- writes with a key ----------------------------------------------------- */
 static bool is_delete(const struct apply_row *write)
 {
@@ -185,9 +193,12 @@ static void check_write(struct apply *a, const struct cascade_row *found)
 		c->has_foreign_rows = true;
 	if (is_journaled)
 		(void)add_row(a, found->table, old, values);
-	if (is_journaled && old.values && !change_is_removal(&write->change))
+	if (is_journaled && old.values && !change_is_removal(&write->change)) {
 		cascade_walk_follow(c->walk, found, values,
 				    write->table->table->n_fields);
+		if (!values)
+			note_deleted_row(a, found->table);
+	}
 	/* After a cascade or a backfill, the row is still not Synod's. */
 	if ((!is_cascaded && write->kind != TXN_BACKFILL) || !old.values)
 		scope_checked(a, write, is_journaled);
@@ -310,6 +321,8 @@ static void add_unnamed(struct apply *a, const struct cascade_row *found)
 	struct collected *out =
 		add_row(a, found->table, old, copy_after(found, &c->scratch));
 
+	if (!found->after)
+		note_deleted_row(a, found->table);
 	if (keyless_is(t->layout.table))
 		out->row.number = count_copy(c, found) |
 				  (found->edge ? COPIES_ARE_ALL : 0);
@@ -372,9 +385,13 @@ static int handle_failure(struct apply *a, size_t table, struct err *e)
 		return e->code;
 	survey_warn(a, read->side->table, SCRUB(a->spec->catalog, e));
 	*e = (struct err){0};
-	if (is_wide)
-		*read = a->tables.list[table];
-	return is_wide;
+	if (!is_wide) {
+		s->tables[table].unread = s->graph.looks[table].name;
+		return 0;
+	}
+	s->tables[table].unread_on_delete = s->graph.looks[table].name;
+	*read = a->tables.list[table];
+	return 1;
 }
 
 static int take_row(struct apply *a, const struct cascade_row *found,

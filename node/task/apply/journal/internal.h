@@ -95,6 +95,11 @@ struct survey_table {
 	struct bytes packed; /* of the layout; empty until it is sent */
 	uint32_t n_written;  /* leading fields that Synod writes */
 	uint32_t n_updated;  /* with those that the database then sets */
+	/* A table that is not read completely, and that loses values when a row
+	 * of this one is deleted; or NULL. */
+	const char *unread_on_delete;
+	/* Such a table that the current group affects through this one. */
+	const char *unread;
 };
 
 struct journal_survey {
@@ -112,6 +117,9 @@ int survey_read(struct apply *a, struct err *e);
 void survey_clear(struct apply *a);
 /* Reports that rows of this table are replaced without being journaled. */
 void survey_warn(struct apply *a, const char *table, const char *why);
+/* Call it when the writes of a group are checked. If their rows are journaled,
+ * it raises a notice for each survey_table.unread. */
+void survey_raise_notices(struct apply *a);
 
 static inline bool recorder_is_transient(int code)
 {

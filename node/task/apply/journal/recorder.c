@@ -288,8 +288,10 @@ static int record_group(struct apply *a, int64_t *wait_us, struct err *e)
 		if (!has_more || r->collector.bytes >= COMMAND_BYTES)
 			rc = send_rows(a, e);
 	}
-	if (rc == 0)
+	if (rc == 0) {
+		survey_raise_notices(a);
 		collector_clear(a);
+	}
 	r->survey.used_us = apply_now(a);
 	return rc;
 }

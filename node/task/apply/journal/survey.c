@@ -1,4 +1,5 @@
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/check.h"
 #include "connectors/interface/connector.h"
@@ -26,6 +27,53 @@ void survey_warn(struct apply *a, const char *table, const char *why)
 		   "so rows that are replaced there are not journaled: %.150s",
 		   catalog_name(a->spec->catalog, apply_connection(a), ""),
 		   table, why);
+}
+
+/* A notice must name a table of the sync, so this returns one whose writes in
+ * the group can reach the table at this place. */
+static uint32_t find_written_ancestor(const struct apply *a, size_t place)
+{
+	const struct cascade_graph *g = &a->recorder->survey.graph;
+	const struct journal_collector *c = &a->recorder->collector;
+	bool *reaches = mem_zero(g->n_tables, sizeof *reaches);
+	size_t at = c->n_writes - 1;
+
+	reaches[place] = true;
+	cascade_graph_add_ancestors(g, reaches);
+	while (at > 0 && !reaches[c->writes[at].table - a->tables.list])
+		at--;
+	free(reaches);
+	return c->writes[at].table->table->id;
+}
+
+void survey_raise_notices(struct apply *a)
+{
+	struct journal_survey *s = &a->recorder->survey;
+
+	for (size_t i = 0; i < s->graph.n_tables; i++) {
+		const char *name = s->tables[i].unread;
+
+		s->tables[i].unread = NULL;
+		if (name && a->recorder->collector.has_foreign_rows)
+			notice_raise(
+				a, find_written_ancestor(a, i),
+				"Synod could not read all of table %.100s, "
+				"so rows that it has deleted or changed there may be missing from the repair journal; "
+				"keep your latest backup",
+				name);
+	}
+}
+
+/* A walk cannot follow these foreign keys, but the database does. */
+static void note_unfollowed_deletes(struct journal_survey *s)
+{
+	for (size_t i = 0; i < s->graph.unfollowed.n; i++) {
+		const struct cascade_edge *edge = &s->graph.unfollowed.list[i];
+
+		if (!edge->is_on_update)
+			s->tables[edge->parent].unread_on_delete =
+				s->graph.looks[edge->child].name;
+	}
 }
 
 /* The journal also keeps the columns that are not replicated, if it can write
@@ -90,6 +138,7 @@ int survey_read(struct apply *a, struct err *e)
 		lay_out_other(a, i);
 	if (!target_is_replica_mode(a))
 		cascade_graph_link(g);
+	note_unfollowed_deletes(s);
 	scope_follow_edges(a);
 	return 0;
 }

@@ -50,6 +50,16 @@ struct rejected_revisions {
 	uint32_t table_id, first, last;
 };
 
+/* The notices that the state does not have yet, at most one for each table. */
+struct pending_notices {
+	struct pending_notice {
+		uint32_t table_id;
+		int64_t resend_us;
+		char text[TASK_TEXT_MAX];
+	} * list;
+	size_t n, cap;
+};
+
 struct target_stage {
 	pthread_mutex_t lock; /* protects apply.handle for target_interrupt() */
 
@@ -68,6 +78,7 @@ struct target_stage {
 	size_t n_rejected;
 	struct err failure; /* shown in the next session unless its code is 0 */
 	int64_t heartbeat_due_us;
+	struct pending_notices notices;
 };
 
 void breaker_init(struct apply *a);

@@ -27,6 +27,7 @@ void target_stage_free(struct apply *a)
 	CHECK(!a->handle);
 	pthread_mutex_destroy(&a->target->lock);
 	free(a->target->rejected);
+	free(a->target->notices.list);
 	free(a->target);
 }
 

@@ -201,6 +201,15 @@ int heartbeat_step(struct apply *a, struct err *e);
 /* Shortens a wait so that the next heartbeat is on time. */
 int64_t heartbeat_wait_us(const struct apply *a, int64_t wait_us);
 
+/* -- notice.c -------------------------------------------------------------- */
+/* Says that the next write may lose rows of the table that nothing keeps. The
+ * text must be shorter than TASK_TEXT_MAX. */
+__attribute__((format(printf, 3, 4))) void
+notice_raise(struct apply *a, uint32_t table_id, const char *format, ...);
+/* Proposes those notices. Returns true once the state has all of them, and the
+ * rows may be written. */
+bool notice_commit(struct apply *a);
+
 /* -- open_txn.c ------------------------------------------------------------ */
 /* Keeps the uncommitted pieces of a large transaction from timing out. Call it
  * at least once a second while the next piece waits. Errors are the target's.

@@ -147,6 +147,8 @@ static struct write_result send_attempt(struct apply *a, struct err *e)
 
 	if (rc)
 		return rc < 0 ? write_fails() : write_waits(0);
+	if (!notice_commit(a))
+		return write_waits(APPLY_WAIT_US);
 	/* A write can commit and still fail, so the monitor hears of it
 	 * first. */
 	monitor_sending(a, group);
