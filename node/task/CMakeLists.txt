@@ -37,6 +37,7 @@ synod_module(synod_task
     apply/check/monitor.c
     apply/check/monitor_handover.c
     apply/check/monitor_report.c
+    apply/check/replayed.c
     apply/check/restored.c
     apply/check/sample.c
     apply/check/key_ranges.c

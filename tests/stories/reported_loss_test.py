@@ -1,9 +1,13 @@
 """Losses that no change names: `status` reports them, and stays OK without them."""
 
 import json
+import re
+import threading
 
-from harness import Cluster, Postgres, Sqlite, Story, main, wait_until
+from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
 from lost_position_test import drop_triggers
+
+LINES, LOST_LINE = 200, 77  # The apply task samples only the first and last rows.
 
 
 def create(db, table, parent=None, check=""):
@@ -135,6 +139,70 @@ class ConflictJournal(LossStory):
         wait_until(lambda: "gap_healed" in self.events(), "the resynchronization")
         self.assertIn("cascade_unverified", self.events())
         self.expect_notice("sale", "a", "the conflict journal may lack some of the rows")
+
+
+class Replay(LossStory):
+    """The replica b rejects sales with a negative n."""
+
+    def start(self, a):
+        self.a, self.b = a, b = a, Postgres(self).database("b")
+        for db in a, b:
+            create(db, "shop")
+            create(db, "sale", "shop")
+            create(db, "line", "sale")
+        b.sql("ALTER TABLE sale ADD CONSTRAINT positive CHECK (n >= 0)")
+        self.cluster = Cluster(self)
+        self.define(a, b, {"from": "a", "to": "b", "tables": ["shop", "sale", "line"]})
+        # A cascade soon after a load of rows would cause a resynchronization.
+        self.cluster.ctl("sync", "wait", "s")
+        a.sql("INSERT INTO shop (id) VALUES (1), (2);"
+              "INSERT INTO sale VALUES (1, 2, 0), (2, 1, 0);"
+              "INSERT INTO line VALUES " +
+              ",".join(f"({i}, {2 if i == LOST_LINE else 1}, 0)" for i in range(LINES)))
+        self.wait_equal(lambda: len(ids(b, "line")), LINES)
+
+    def keep_busy(self, table):
+        """Without inserts, the apply task would notice that the table has lost a row."""
+        stop = threading.Event()
+
+        def write():
+            while not stop.wait(0.2):
+                self.a.sql(f"INSERT INTO {table} SELECT max(id) + 1, 1, 0 FROM {table}")
+
+        thread = threading.Thread(target=write)
+        thread.start()
+        self.addCleanup(thread.join)
+        self.addCleanup(stop.set)
+
+    def replay(self, statements):
+        self.cluster.ctl("reconcile", "run", "s")
+        self.a.sql(statements + "; INSERT INTO shop (id) VALUES (9)")
+        wait_until(lambda: 9 in ids(self.b, "shop") and self.cluster.dead_letters(), "the rejection")
+        self.b.sql("ALTER TABLE sale DROP CONSTRAINT positive")
+        self.cluster.ctl("dlq", "replay", "--all", "--yes")
+        self.wait_equal(self.cluster.dead_letters, [])
+
+    def expect_difference(self, table):
+        wait_until(lambda: re.search(rf"1 row differs between the sides, in table \S*{table}",
+                                     self.status()), "a verification")
+        self.cluster.ctl("reconcile", "repair", "s", "--yes")
+
+    def test_children_of_a_rejected_move_are_verified(self):
+        self.start(Postgres(self).database("a"))
+        self.keep_busy("line")
+        self.replay("UPDATE sale SET parent = 2, n = -1 WHERE id = 2; DELETE FROM shop WHERE id = 1")
+        self.wait_equal(lambda: ids(self.b, "sale"), [1, 2])
+        self.assertNotIn(LOST_LINE, ids(self.b, "line"))
+        self.expect_difference("line")
+        self.assertIn(LOST_LINE, ids(self.b, "line"))
+
+    def test_row_that_a_replay_revives_is_verified(self):
+        self.start(Mariadb(self).database("a"))
+        self.replay("INSERT INTO sale VALUES (3, 1, -1); DELETE FROM shop WHERE id = 1;"
+                    "INSERT INTO shop (id) VALUES (1)")
+        self.wait_equal(lambda: ids(self.b, "sale"), [1, 3])
+        self.expect_difference("sale")
+        self.assertEqual(ids(self.b, "sale"), [1])
 
 
 if __name__ == "__main__":

@@ -72,6 +72,9 @@ struct monitor_table {
 	bool was_quiet;          /* at the last look, and ever since */
 	uint64_t suspected_at;   /* last decided entry at the suspicion, or 0 */
 	bool wants_verification; /* for that, and none is due already */
+	/* A dead letter of the table is being written; one was written since
+	 * the last replayed_step(). */
+	bool is_replay_sent, is_replayed;
 };
 
 struct monitor {
@@ -139,6 +142,12 @@ void monitor_hand_over(struct apply *a);
 /* True: the empty monitor now has what the task's last run knew of the tables
  * whose definition is the same. `applied` is the target's checkpoint. */
 bool monitor_take_over(struct apply *a, uint64_t applied);
+/* Has the table verified early, unless the sync has no schedule. */
+void monitor_suspect_table(struct apply *a, struct monitor_table *t);
+/* Does that for the tables in which a cascade may have met a replayed dead
+ * letter. Call it between transactions. Only errors of the session are
+ * returned; after any error, the next call tries again. */
+int replayed_step(struct apply *a, struct err *e);
 /* Turns confirmed suspicions into losses. */
 void monitor_settle_suspicions(struct apply *a);
 /* Reads what the ledger has of each table. `arg` is the task. */

@@ -172,7 +172,7 @@ void monitor_settle_suspicions(struct apply *a)
 	}
 }
 
-static void suspect_table(struct apply *a, struct monitor_table *t)
+void monitor_suspect_table(struct apply *a, struct monitor_table *t)
 {
 	if (a->spec->level >= LEVEL_RECONCILE &&
 	    !verification_settings_of(apply_sync(a)).is_off)
@@ -191,7 +191,7 @@ static bool leave_to_verification(struct apply *a, struct monitor_table *t,
 	    (may_refill || !edits_are_kept(apply_sync(a), a->spec->level)))
 		return false;
 	forget_rows(t);
-	suspect_table(a, t);
+	monitor_suspect_table(a, t);
 	return true;
 }
 
@@ -369,8 +369,10 @@ void monitor_sending(struct apply *a, const struct apply_group *g)
 		return;
 	if (x->is_on && !g->has_begun)
 		judge_hidden(a, g);
-	for (size_t i = 0; x->is_on && !g->has_begun && i < x->n; i++)
+	for (size_t i = 0; x->is_on && !g->has_begun && i < x->n; i++) {
 		sample_end(&x->tables[i].sample, false);
+		x->tables[i].is_replay_sent = false;
+	}
 	for (size_t i = 0; x->is_on && i < g->n; i++) {
 		size_t at = (size_t)(g->rows[i].table - a->tables.list);
 		if (at >= x->n || !x->tables[at].is_watched)
@@ -381,6 +383,8 @@ void monitor_sending(struct apply *a, const struct apply_group *g)
 		t->is_sent = t->is_written = true;
 		t->must_clear_again |= clearing_is_repeated(a, &g->rows[i]);
 		t->is_emptied |= op == CHANGE_TRUNCATE;
+		t->is_replay_sent |=
+			g->rows[i].is_replay && op != CHANGE_DELETE;
 		t->expects_rows &= op != CHANGE_TRUNCATE &&
 				   op != CHANGE_DELETE && op != CHANGE_ABSENT &&
 				   op != CHANGE_MOVE;
@@ -402,6 +406,8 @@ void monitor_written(struct apply *a, size_t n_rows)
 			t->expects_rows = t->is_written = t->is_sent = true;
 			sample_forget_recent(&t->sample);
 		}
+		t->is_replayed |= t->is_replay_sent;
+		t->is_replay_sent = false;
 		if (t->is_sent) {
 			t->quiet_us = apply_now(a) + MONITOR_QUIET_US;
 			t->is_sent = t->was_quiet = false;
@@ -516,7 +522,7 @@ static void judge_touch(struct inspection *l, struct monitor_table *t,
 				  !(t->last.stamp && holding_has_reopened(l->a))
 			: has_touch && t->was_quiet && !t->is_sent &&
 				  s->touch != t->last.touch)
-		suspect_table(l->a, t);
+		monitor_suspect_table(l->a, t);
 	t->was_quiet = !t->is_sent && apply_now(l->a) >= t->quiet_us;
 }
 
@@ -703,8 +709,8 @@ static int inspect_replica(struct apply *a, bool is_requested, struct err *e)
 	     rc == 0 && x->has_loss && !l.is_first && at < n_intact; at++)
 		rc = x->tables[at].is_watched ? inspect_table(&l, at, e) : 0;
 	a->spec->connector->read.close(l.reader);
-	if (rc)
-		return rc;
+	if (rc || replayed_step(a, e))
+		return e->code;
 	const int64_t least_us = (int64_t)LIMIT_SIGHT_MS * 1000;
 	int64_t rest_us = (apply_now(a) - from_us) * LIMIT_SIGHT_SHARE;
 	if (x->next == x->n && !l.is_first && rest_us < until_next_look_us(a))

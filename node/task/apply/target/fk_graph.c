@@ -43,6 +43,8 @@ static bool is_written_by_any(const struct apply *a, const char *name)
 static void add_key(struct fk_graph *k, const struct apply *a, size_t n,
 		    const struct foreign_key *key)
 {
+	const bool cascades = key->on_delete != FOREIGN_KEY_NO_ACTION;
+
 	for (size_t parent = 0; parent < n; parent++) {
 		const size_t n_before = k->n_edges;
 
@@ -54,12 +56,11 @@ static void add_key(struct fk_graph *k, const struct apply *a, size_t n,
 			k->edges = mem_room(k->edges, k->n_edges, &k->cap,
 					    sizeof *k->edges);
 			k->edges[k->n_edges++] =
-				(struct fk_edge){child, parent};
+				(struct fk_edge){child, parent, cascades};
 		}
 		k->has_local_children[parent] |= k->n_edges == n_before;
 		k->cascades_deletes[parent] |=
-			key->on_delete != FOREIGN_KEY_NO_ACTION &&
-			is_written_by_any(a, key->child_name);
+			cascades && is_written_by_any(a, key->child_name);
 	}
 }
 

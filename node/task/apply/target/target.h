@@ -114,6 +114,7 @@ void durability_position(const struct apply *a, uint64_t *applied,
 struct fk_graph {
 	struct fk_edge {
 		size_t child, parent;
+		bool cascades; /* it has an ON DELETE action */
 	} * edges;
 	size_t n_edges, cap;
 	/* For each table: a table that the sync does not write refers to it. */
