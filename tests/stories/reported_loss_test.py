@@ -3,11 +3,14 @@
 import json
 import re
 import threading
+import time
 
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
 from lost_position_test import drop_triggers
+from warehouse_cascade_test import DuckdbTarget
 
 LINES, LOST_LINE = 200, 77  # The apply task samples only the first and last rows.
+KEY_CACHE_S = 61  # This exceeds ORPHANS_GRAPH_US.
 
 
 def create(db, table, parent=None, check=""):
@@ -203,6 +206,30 @@ class Replay(LossStory):
         self.wait_equal(lambda: ids(self.b, "sale"), [1, 3])
         self.expect_difference("sale")
         self.assertEqual(ids(self.b, "sale"), [1])
+
+
+class DroppedKey(LossStory):
+    def test_unlogged_cascade_before_a_dropped_key_arrives(self):
+        a, b = Mariadb(self).database("a"), DuckdbTarget(self)
+        create(a, "shop")
+        create(a, "sale", "shop")
+        self.cluster = Cluster(self)
+        self.cluster.apply(json.dumps({
+            "synod": 1, "connections": {"a": a.options(), "b": b.connection(self.cluster)},
+            "syncs": {"s": {"from": "a", "to": "b", "tables": "all", "reconcile": "off"}}}),
+            "--create")
+
+        def write(statements):
+            a.sql(statements)
+            self.cluster.ctl("sync", "wait", "s")
+            self.assertEqual(sorted(int(key) for key, in b.rows("sale", ["id"])), ids(a, "sale"))
+
+        write("SELECT 1")
+        write("INSERT INTO shop (id) VALUES (1), (2), (3); INSERT INTO sale SELECT id, id, 0 FROM shop")
+        time.sleep(KEY_CACHE_S)  # The next check reads the foreign keys again.
+        write("DELETE FROM shop WHERE id = 2; ALTER TABLE sale DROP FOREIGN KEY sale_ibfk_1")
+        write("DELETE FROM shop WHERE id = 3")
+        self.assertEqual(ids(a, "sale"), [1, 3])
 
 
 if __name__ == "__main__":

@@ -51,7 +51,7 @@ struct orphan_check {
 	int64_t saved_us, due_us, flush_us;
 	uint64_t awaited_index; /* the target has been told to write up to it */
 
-	struct orphan_graph *graph;
+	struct orphan_graph *graph, *former_graph;
 	int64_t graph_us;
 	uint64_t graph_index; /* it was read after this entry */
 	/* The entries after progress.index and up to read_index were checked
@@ -329,6 +329,7 @@ static void pass_check(struct reconcile_job *j, struct orphan_check *k,
 	k->is_unsaved |= found && found->has_batches;
 	k->read_index = k->upto;
 	k->graph_digest = k->graph->digest;
+	k->graph->is_used = true;
 	k->progress.index = k->graph->may_grow ? k->graph_index : k->upto;
 	k->progress.token = k->token;
 	k->progress.failed_table_id = failed_id;
@@ -383,6 +384,15 @@ static bool is_check_due(const struct reconcile_job *j,
 		 context_now(c) >= k->due_us + ORPHANS_SILENT_US));
 }
 
+static void retire_graph(struct orphan_check *k)
+{
+	if (!k->graph)
+		return;
+	orphan_graph_close(k->former_graph);
+	k->former_graph = k->graph;
+	k->graph = NULL;
+}
+
 static void begin_check(struct reconcile_job *j, struct orphan_check *k)
 {
 	const struct reconcile_context *c = j->context;
@@ -393,8 +403,7 @@ static void begin_check(struct reconcile_job *j, struct orphan_check *k)
 	k->token = wanted_token(x);
 	k->upto = decided > x->barrier.index ? decided : x->barrier.index;
 	if (is_graph_outdated(j, k)) {
-		orphan_graph_close(k->graph);
-		k->graph = NULL;
+		retire_graph(k);
 		k->graph_us = context_now(c);
 		k->graph_index = k->upto;
 	}
@@ -402,6 +411,7 @@ static void begin_check(struct reconcile_job *j, struct orphan_check *k)
 		.context = c,
 		.task_id = k->task_id,
 		.graph = &k->graph,
+		.former_graph = k->former_graph,
 		.after = k->read_index,
 		.upto = k->upto,
 		.graph_digest = k->graph_digest,
@@ -625,6 +635,7 @@ static void clear_orphans(struct reconcile_job *j)
 	for (size_t i = 0; i < x->n; i++) {
 		orphan_search_free(x->checks[i].search);
 		orphan_graph_close(x->checks[i].graph);
+		orphan_graph_close(x->checks[i].former_graph);
 	}
 	free(x->checks);
 	free(x->keys);

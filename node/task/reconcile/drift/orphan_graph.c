@@ -257,27 +257,53 @@ static void drop_kept_deletes(struct orphan_graph *g,
 	g->n = n;
 }
 
+static uint64_t digest_of_tie(const struct orphan_tie *tie)
+{
+	const uint64_t parts[] = {
+		tie->child,
+		tie->parent,
+		tie->on_delete,
+		tie->on_update,
+		digest64(tie->fields, sizeof tie->fields),
+		digest64(tie->parent_fields, sizeof tie->parent_fields)};
+
+	return digest64(parts, sizeof parts);
+}
+
 static uint64_t digest_of_ties(const struct orphan_graph *g)
 {
 	uint64_t sum = 0;
 
-	for (size_t i = 0; i < g->n; i++) {
-		const struct orphan_tie *tie = &g->ties[i];
-		const uint64_t parts[] = {
-			tie->child,
-			tie->parent,
-			tie->on_delete,
-			tie->on_update,
-			digest64(tie->fields, sizeof tie->fields),
-			digest64(tie->parent_fields,
-				 sizeof tie->parent_fields)};
-
-		sum += digest64(parts, sizeof parts);
-	}
+	for (size_t i = 0; i < g->n; i++)
+		sum += digest_of_tie(&g->ties[i]);
 	return sum;
 }
 
+static bool has_tie(const struct orphan_graph *g, const struct orphan_tie *tie)
+{
+	for (size_t i = 0; i < g->n; i++)
+		if (g->ties[i].child == tie->child &&
+		    digest_of_tie(&g->ties[i]) == digest_of_tie(tie))
+			return true;
+	return false;
+}
+
+static void keep_dropped_ties(struct orphan_graph *g,
+			      const struct orphan_graph *former)
+{
+	for (size_t i = 0; former && i < former->n; i++) {
+		struct orphan_tie tie = former->ties[i];
+
+		if ((tie.is_dropped && former->is_used) || has_tie(g, &tie))
+			continue;
+		tie.is_dropped = true;
+		g->ties = mem_grow(g->ties, (g->n + 1) * sizeof *g->ties);
+		g->ties[g->n++] = tie;
+	}
+}
+
 int orphan_graph_open(const struct reconcile_context *c, uint32_t task_id,
+		      const struct orphan_graph *former,
 		      struct orphan_graph **out, struct err *e)
 {
 	const struct task_tables *tables = c->host.tables;
@@ -302,6 +328,7 @@ int orphan_graph_open(const struct reconcile_context *c, uint32_t task_id,
 		return rc;
 	}
 	drop_kept_deletes(g, tables);
+	keep_dropped_ties(g, former);
 	spread_moves(g);
 	g->digest = digest_of_ties(g);
 	*out = g;

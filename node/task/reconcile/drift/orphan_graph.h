@@ -22,6 +22,7 @@ struct orphan_tie {
 	 * one into its table's filter. The target does not know those rows, so
 	 * the source is asked. */
 	bool moves_rows;
+	bool is_dropped; /* the source no longer has it */
 };
 
 struct orphan_graph {
@@ -31,10 +32,14 @@ struct orphan_graph {
 	/* The capture accepts a new cascade in some table without a restart. */
 	bool may_grow;
 	uint64_t digest; /* of the ties */
+	bool is_used;    /* a check has passed with it; set by the caller */
 };
 
-/* Reads the source's catalog, and may block. */
+/* Reads the source's catalog, and may block. A foreign key may have cascaded
+ * just before it was dropped, so the ties of `former` are kept until a check
+ * has passed after that. `former` may be NULL. */
 int orphan_graph_open(const struct reconcile_context *c, uint32_t task_id,
+		      const struct orphan_graph *former,
 		      struct orphan_graph **out, struct err *e);
 void orphan_graph_close(struct orphan_graph *g); /* NULL is allowed */
 

@@ -193,7 +193,8 @@ static int step_graph(struct orphan_search *s, struct err *e)
 	const struct orphan_search_spec *spec = &s->spec;
 
 	if (!*spec->graph &&
-	    orphan_graph_open(spec->context, spec->task_id, spec->graph, e))
+	    orphan_graph_open(spec->context, spec->task_id, spec->former_graph,
+			      spec->graph, e))
 		return e->code;
 	orphan_set_attach(&s->set, *spec->graph);
 	if (s->set.graph->digest != spec->graph_digest)

@@ -20,6 +20,7 @@ struct orphan_search_spec {
 	uint32_t task_id; /* the apply task of the target */
 	/* If *graph is NULL, the worker sets it. The caller closes it. */
 	struct orphan_graph **graph;
+	const struct orphan_graph *former_graph; /* for that; or NULL */
 	uint64_t after, upto; /* the range excludes `after` */
 	/* If the graph has another digest, `settled` replaces `after`. */
 	uint64_t graph_digest, settled;
