@@ -53,6 +53,48 @@ static int64_t middle_clock(const struct figures *f, int64_t now_us)
 	return llabs(low) < llabs(high) ? low : high;
 }
 
+/* Returns a lower bound of the member's time, or INT64_MIN. It advances with
+ * the monotonic clock, so a step of our own wall clock does not affect it. */
+static int64_t time_of_peer(const struct figures *f, uint64_t id,
+			    int64_t now_us)
+{
+	for (size_t i = 0; i < LIMIT_NODES; i++) {
+		const struct figures_peer *p = &f->list[i];
+
+		if (p->peer == id && p->said->wall_us &&
+		    now_us - p->heard_us < FIGURES_OLD_US)
+			return p->said->wall_us + (now_us - p->heard_us);
+	}
+	return INT64_MIN;
+}
+
+bool figures_majority_time(struct running *run, int64_t *out)
+{
+	const struct members *m = &run->ground->members;
+	const int64_t now_us = ground_now_us(run->ground);
+	const int64_t own_us = clock_wall_us(&run->ground->clock);
+	int64_t list[LIMIT_NODES];
+	size_t n = 0;
+
+	for (size_t i = 0; i < m->n; i++)
+		if (m->list[i].role == MEMBERSHIP_VOTER)
+			list[n++] = i == m->self
+					    ? own_us
+					    : time_of_peer(&run->figures,
+							   m->list[i].facts.id,
+							   now_us);
+	qsort(list, n, sizeof list[0], by_time);
+	if (n == 0 || list[(n - 1) / 2] == INT64_MIN)
+		return false;
+	const int64_t reached_us = list[(n - 1) / 2];
+
+	/* The estimate jitters, so a clock that agrees with it is better. */
+	*out = llabs(own_us - reached_us) <= (int64_t)LIMIT_CLOCK_MS * 1000
+		       ? own_us
+		       : reached_us;
+	return true;
+}
+
 static void say_clock(struct running *run, int64_t ahead_us)
 {
 	int64_t ms = llabs(ahead_us) / 1000;

@@ -203,8 +203,10 @@ void expirer_turn(struct running *run)
 	if (!x->is_in_use || x->is_busy || now_us < x->scan_us)
 		return;
 	x->is_busy = true;
-	x->may_begin = expirer_leads(x);
+	/* One wrong clock must not make data expire early. */
 	x->wall_us = clock_wall_us(&run->ground->clock);
+	x->may_begin =
+		figures_majority_time(run, &x->wall_us) && expirer_leads(x);
 	x->job = (struct job){.run = run_expirer,
 			      .done = finish_expirer,
 			      .drop = drop_expirer};

@@ -60,6 +60,9 @@ void figures_clear(struct figures *f);
 void figures_clock_take(struct running *run, struct figures_peer *p);
 /* Compare; say it once when ours is too far from theirs. */
 void figures_clock_turn(struct running *run, int64_t now_us);
+/* Finds the wall-clock time that a majority of the voters has reached. Returns
+ * false, and leaves *out alone, if too few of them have been heard lately. */
+bool figures_majority_time(struct running *run, int64_t *out);
 
 /* -- task_stall.c: tasks that make no progress -------------------------- */
 /* Of a task of this node, under its lock. for_us 0: it is not stuck. */

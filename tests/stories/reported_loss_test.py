@@ -6,6 +6,7 @@ import threading
 import time
 
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
+from harness.story import BUILD
 from lost_position_test import drop_triggers
 from warehouse_cascade_test import DuckdbTarget
 
@@ -230,6 +231,34 @@ class DroppedKey(LossStory):
         write("DELETE FROM shop WHERE id = 2; ALTER TABLE sale DROP FOREIGN KEY sale_ibfk_1")
         write("DELETE FROM shop WHERE id = 3")
         self.assertEqual(ids(a, "sale"), [1, 3])
+
+
+class WrongClock(LossStory):
+    def test_leader_with_a_fast_clock_expires_nothing_early(self):
+        a, b = Sqlite(self, "a"), Sqlite(self, "b")
+        for db in a, b:
+            create(db, "shop")
+        a.sql("INSERT INTO shop (id, n) VALUES (1, 1)")
+        b.sql("INSERT INTO shop (id, n) VALUES (1, 0)")
+        self.cluster = cluster = Cluster(self, 3)
+        self.define(a, b, {"from": "a", "to": "b", "tables": ["shop"]})
+        self.wait_equal(lambda: b.value("SELECT n FROM shop"), "1")
+        entry, = cluster.ctl("reconcile", "journal")["result"]
+        cluster.env |= {"LD_PRELOAD": str(BUILD / "tests/e2e/libclock_shim.so"),
+                        "SYNOD_CLOCK_S": str(7 * 24 * 3600)}
+        cluster.restart("n3")
+        wait_until(lambda: "clock_off" in self.events(), "the clock to be noticed")
+        wait_until(lambda: cluster.run("node", "transfer-leader", "--to", "n3", "-y").returncode == 0,
+                   "n3 to lead")
+        # The log expires in the same pass, which shows that one has run.
+        cluster.ctl("limit", "set", "journal-age", "1d", "--yes")
+        cluster.ctl("limit", "set", "log-age", "1s", "--yes")
+        a.sql("UPDATE shop SET n = 987654321")
+        wait_until(lambda: "987654321" in cluster.run("log", "rows", "-o", "json").stdout, "the change")
+        wait_until(lambda: "987654321" not in cluster.run("log", "rows", "-o", "json").stdout, "its end")
+        self.assertEqual(cluster.ctl("status")["summary"]["leader"], "n3")
+        self.assertEqual([kept["id"] for kept in cluster.ctl("reconcile", "journal")["result"]],
+                         [entry["id"]])
 
 
 if __name__ == "__main__":
