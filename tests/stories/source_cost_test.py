@@ -103,6 +103,15 @@ class SourceCost(ReplicateStory):
         self.assertAlmostEqual(size_in(costs["scans"]) / size, 1, delta=0.1)
         self.assertIn("scheduled verification is off", costs["scans"])
 
+    def test_a_target_that_cannot_be_read_costs_no_verification(self):
+        a, _ = self.postgres_pair()
+        costs = self.costs(Cluster(self), (
+            f"synod: 1\nconnections:\n  a: {a.connection()}\n"
+            f"  b: {{ type: files, path: {self.dir} }}\n"
+            "syncs:\n  s: { from: a, to: b, tables: [tag] }\n"))
+
+        self.assertNotIn("verification reads", costs["scans"])
+
     def test_mariadb(self):
         a, b = Mariadb(self).database("a"), Sqlite(self, "b")
         a.sql("CREATE TABLE tag (id int PRIMARY KEY, name varchar(40));"

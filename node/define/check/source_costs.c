@@ -121,6 +121,23 @@ static void add_table(struct table_total *total, const struct table_cost *t)
 	total->bytes += t->bytes;
 }
 
+/* Verification reads the source only if it can read another side too. */
+static bool is_verified(const struct source *s,
+			const Synod__Definition__Sync *sync)
+{
+	if (verification_settings_of(sync).is_off)
+		return false;
+	for (size_t i = 0; i < sync->n_connection_ids; i++) {
+		const struct compile_connection *other =
+			compile_connection_of(s->c, sync->connection_ids[i]);
+
+		if (other != s->k && other->connector &&
+		    other->connector->read.open)
+			return true;
+	}
+	return false;
+}
+
 static void sum_tables(struct source *s,
 		       const Synod__Definition__Sync *const *syncs)
 {
@@ -132,7 +149,7 @@ static void sum_tables(struct source *s,
 		if (t->table->wants_load &&
 		    !lookup_side(was, s->k->definition->id))
 			add_table(&s->loaded, t);
-		if (!verification_settings_of(syncs[i]).is_off)
+		if (is_verified(s, syncs[i]))
 			add_table(&s->verified, t);
 	}
 }
