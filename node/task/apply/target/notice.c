@@ -57,8 +57,9 @@ static void look_up_notice(const struct kv *kv, void *arg)
 
 static void propose_notice(struct apply *a, struct pending_notice *notice)
 {
-	Synod__Command__Loss loss = SYNOD__COMMAND__LOSS__INIT;
+	Synod__Command__Loss loss;
 
+	synod__command__loss__init(&loss);
 	loss.table_id = notice->table_id;
 	loss.connection_id = apply_connection(a);
 	loss.text = command_text(notice->text);
