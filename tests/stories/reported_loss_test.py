@@ -202,11 +202,11 @@ class Replay(LossStory):
 
     def test_row_that_a_replay_revives_is_verified(self):
         self.start(Mariadb(self).database("a"))
-        self.replay("INSERT INTO sale VALUES (3, 1, -1); DELETE FROM shop WHERE id = 1;"
-                    "INSERT INTO shop (id) VALUES (1)")
-        self.wait_equal(lambda: ids(self.b, "sale"), [1, 3])
+        self.replay("INSERT INTO shop (id) VALUES (3); INSERT INTO sale VALUES (3, 3, -1);"
+                    "DELETE FROM shop WHERE id = 3; INSERT INTO shop (id) VALUES (3)")
+        self.wait_equal(lambda: ids(self.b, "sale"), [1, 2, 3])
         self.expect_difference("sale")
-        self.assertEqual(ids(self.b, "sale"), [1])
+        self.assertEqual(ids(self.b, "sale"), [1, 2])
 
 
 class DroppedKey(LossStory):
