@@ -1,7 +1,6 @@
 """Searches a node's files for text, also inside compressed log entries."""
 
 import ctypes
-import mmap
 
 FRAME_MAGIC = bytes.fromhex("28b52ffd")
 ENTRY_BYTES_MAX = 4 << 20
@@ -26,9 +25,8 @@ def _frames(data):
 
 
 def contains(path, text, decompress=True):
+    """Reads the file, because a mapping would crash if a purge shortened it meanwhile."""
     with open(path, "rb") as file:
-        if not file.read(1):
-            return False
-        with mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as data:
-            return data.find(text.encode()) >= 0 or decompress and any(
-                text.encode() in content for content in _frames(data))
+        data = file.read()
+    return text.encode() in data or decompress and any(
+        text.encode() in content for content in _frames(data))
