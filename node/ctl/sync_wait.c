@@ -366,6 +366,8 @@ static int run_sync_wait(struct ctl *c)
 		show_result(&w);
 	if (rc == 0 && holds)
 		rc = run_job(&w);
+	else if (rc == 0)
+		ctl_note(c, "sync %s has caught up", w.body.sync);
 	release_hold(&w);
 	link_answer_clear(&w.answer);
 	stop_end(&w.stop);
