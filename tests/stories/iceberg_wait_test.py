@@ -8,10 +8,12 @@ from harness.iceberg_story import IcebergStory
 
 
 class Wait(IcebergStory):
+    target_options = {}
+
     def setUp(self):
         super().setUp()
         self.src.sql("CREATE TABLE item (id int PRIMARY KEY, n int)")
-        self.start(sync={"reconcile": "off"})
+        self.start(sync={"reconcile": "off"}, **self.target_options)
         for key in 1, 2:
             self.write(f"INSERT INTO item VALUES ({key}, 0)", "item")
         self.path = self.lake.catalog.table_path(self.lake.name("item"))
@@ -31,6 +33,12 @@ class Wait(IcebergStory):
             "action": "set-snapshot-ref", "ref-name": "main", "type": "branch",
             "snapshot-id": first["snapshot-id"]}]})
         self.assert_wait_restores("--hold", "--", "true")
+
+
+class WaitWithHistory(Wait):
+    """A history table puts another layer between the task and the connector."""
+
+    target_options = {"history_tables": "all"}
 
 
 if __name__ == "__main__":

@@ -170,6 +170,11 @@ static int pass_count_writes(struct apply_handle *h, struct apply_writes *out,
 	return rc;
 }
 
+static void pass_expire_cache(struct apply_handle *h)
+{
+	apply_of(h)->monitor.expire_cache(layer_of(h)->inner);
+}
+
 static int pass_run(struct apply_handle *h, const char *sql, struct err *e)
 {
 	return apply_of(h)->sql.run(layer_of(h)->inner, sql, e);
@@ -222,6 +227,8 @@ static struct connector_apply wrap_apply(const struct connector_apply *a)
 		.monitor.look = a->monitor.look ? pass_look : NULL,
 		.monitor.count_writes =
 			a->monitor.count_writes ? pass_count_writes : NULL,
+		.monitor.expire_cache =
+			a->monitor.expire_cache ? pass_expire_cache : NULL,
 		.sql.run = a->sql.run ? pass_run : NULL,
 		.sql.open_reader =
 			a->sql.open_reader ? open_session_reader : NULL};
