@@ -10,6 +10,8 @@
 
 enum {
 	STUCK_US = LIMIT_STUCK_MS * 1000,
+	/* Data that moves this early in a call may be only its request. */
+	REQUEST_US = 1000 * 1000,
 	/* Longer than a task is between two owners, also when the first one
 	 * died. */
 	STUCK_RETAINED_US = 3 * FIGURES_OLD_US
@@ -42,7 +44,7 @@ static struct task_stuck judge_running(struct runner_task *t, int64_t now_us)
 			"call",
 			"a call to the external system has not returned",
 			step_us, now_us);
-	if (!s.for_us || !step_us || moved_us < step_us ||
+	if (!s.for_us || !step_us || moved_us < step_us + REQUEST_US ||
 	    now_us - step_us < (int64_t)s.for_us / 2)
 		return s;
 	return now_us - moved_us < STUCK_US

@@ -14,6 +14,10 @@ TABLE = "CREATE TABLE item (id bigint PRIMARY KEY, qty bigint)"
 ROWS = "SELECT id, qty FROM item ORDER BY id"
 TASK = "stock/copy/apply"
 KEY = b"a key for the story"
+STUCK_S = 18
+STUCK_KEYS = ["retry: { max: 1s }",
+              f"alerts: {{ lag_warn: {STUCK_S}s, failing_crit: {STUCK_S}s,",
+              "  fire_after: 0s, recover_after: 0s, webhook: HOOK }"]
 
 
 class Receiver(MockApi):
@@ -200,6 +204,56 @@ class BreakerStory(Story):
         self.wait_level()
         self.wait_equal(self.receiver.breaker,
                         ["breaker_opened", "breaker_closed"])
+
+    def check_retries(self, block, unblock):
+        """After `block`, each attempt fails long before STUCK_S."""
+        def lag():
+            return self.cluster.ctl("status")["summary"]["syncs"][0]["lag_s"] or 0
+
+        def stuck():
+            return max((float(line.split()[-1])
+                        for node in self.cluster.processes
+                        for line in self.cluster.run(
+                            "metrics", node=node).stdout.splitlines()
+                        if line.startswith("synod_apply_stuck_seconds{")), default=0)
+
+        self.copy.sql(block)
+        self.write()
+        self.wait_equal(lambda: self.receiver.alert("failing"), ["critical"])
+        wait_until(lambda: lag() > STUCK_S, "the lag of status")
+        wait_until(lambda: stuck() > STUCK_S, "the metric")
+        self.wait_equal(lambda: self.receiver.alert("lag"), ["warning"])
+        self.copy.sql(unblock)
+        self.wait_level()
+        self.wait_equal(lambda: self.receiver.alert("failing"), ["critical", "ok"])
+        self.wait_equal(lambda: self.receiver.alert("lag"), ["warning", "ok"])
+
+    def test_lag_grows_across_retries_in_a_bidirectional_sync(self):
+        self.receiver = Receiver(self)
+        server = Postgres(self)
+        self.source, self.copy = server.database("shop"), server.database("copy")
+        for side in (self.source, self.copy):
+            side.sql(TABLE)
+        self.cluster = Cluster(self, 3)
+        self.target = self.copy.connection()
+        self.n_rows = 0
+        self.cluster.apply(self.definition(STUCK_KEYS).replace(
+            "from: shop\n    to: [copy]", "between: [shop, copy]"))
+        self.write()
+        self.wait_level()
+        self.check_retries("BEGIN; LOCK TABLE item", "COMMIT")
+
+    def test_lag_grows_across_retries_of_a_scheduled_batch(self):
+        self.begin(["batch_every: 1s", *STUCK_KEYS])
+        self.write()
+        self.wait_level()
+        self.check_retries("""
+            CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+              RAISE disk_full;
+            END $$;
+            CREATE TRIGGER fail BEFORE INSERT ON item
+              FOR EACH ROW EXECUTE FUNCTION fail();
+            ALTER TABLE item ENABLE ALWAYS TRIGGER fail""", "DROP TRIGGER fail ON item")
 
     def test_a_write_that_does_not_return_opens_the_breaker(self):
         self.begin(["breaker: { open_after: 2, probe: 1s, slow: 2s,",

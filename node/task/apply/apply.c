@@ -207,7 +207,7 @@ static struct apply_turn wait_for_rows(struct apply *a, bool has_more,
 		a, heartbeat_wait_us(a, (int64_t)TASK_IDLE_MS * 1000));
 	struct err e = {0};
 
-	if (delay_us || is_caught_up(a))
+	if (gather_is_deferred(a) || is_caught_up(a))
 		apply_note_progress(a);
 	else if (has_advanced)
 		stall_note_work(&a->stall);

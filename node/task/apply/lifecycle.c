@@ -27,7 +27,8 @@ struct apply *apply_new(const struct task_spec *spec,
 	a->upto = spec->hint_upto;
 	group_init(&a->group);
 	if (spec->stuck_us)
-		a->stall.since_us = apply_now(a) - (int64_t)spec->stuck_us;
+		stall_note_failure(&a->stall,
+				   apply_now(a) - (int64_t)spec->stuck_us);
 	/* A target without transactions gains nothing by waiting for the end of
 	 * one, and a second pass would write its rows twice. */
 	if (apply_uses_adapter(a) ||
@@ -106,6 +107,7 @@ int64_t apply_fail_with(struct apply *a, const struct err *e, const char *hint)
 	if (e->code == ERR_CLOSED || pause_shorten_group(a, e) ||
 	    holding_take_error(a, e))
 		return apply_reopen(a);
+	stall_note_failure(&a->stall, apply_now(a));
 	close_stages(a);
 
 	const int code = pause_propose(a, e) ? ERR_BUSY : e->code;

@@ -152,6 +152,10 @@ static void test_a_long_call_is_stuck_only_when_no_data_moves(void **state)
 	assert_int_equal(figures_stuck_judge(&t, now_us + 4000000).for_us, 0);
 	assert_int_equal(figures_stuck_judge(&t, now_us + 9000000).for_us,
 			 9000000);
+	/* Sending the request is not progress. */
+	t.moved_us = now_us + 1000;
+	assert_int_equal(figures_stuck_judge(&t, now_us + 9000000).for_us,
+			 9000000);
 	t.moved_us = now_us + 8000000;
 	assert_int_equal(figures_stuck_judge(&t, now_us + 9000000).for_us, 0);
 	assert_int_equal(figures_stuck_judge(&t, now_us + 14000000).for_us,

@@ -336,7 +336,7 @@ int echo_await_capture(struct apply *a, struct err *e)
 		return 0;
 	}
 	/* The capture reports its own problem. */
-	apply_note_progress(a);
+	stall_excuse(&a->stall);
 	if (apply_now(a) >= echo->next_write_us &&
 	    write_empty_transaction(a, e))
 		return e->code;

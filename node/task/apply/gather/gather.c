@@ -62,6 +62,12 @@ int64_t gather_delay_us(const struct apply *a)
 					 : interval_left_us(a);
 }
 
+bool gather_is_deferred(const struct apply *a)
+{
+	return a->gather->schedule.first ? !schedule_is_due(a)
+					 : interval_left_us(a) > 0;
+}
+
 uint64_t gather_work_done(const struct apply *a)
 {
 	return a->upto + a->group.heard_index + a->gather->net.at +

@@ -38,6 +38,8 @@ void gather_stage_assert(const struct apply *a);
 int gather_group(struct apply *a, bool *has_more, struct err *e);
 /* Returns how long changes are delayed on purpose, or 0. */
 int64_t gather_delay_us(const struct apply *a);
+/* Returns true if the waiting changes are not due yet. */
+bool gather_is_deferred(const struct apply *a);
 /* Returns a number that changes whenever something was read that the next write
  * needs. */
 uint64_t gather_work_done(const struct apply *a);

@@ -148,6 +148,8 @@ bool schedule_stops_at(struct apply *a, const struct task_entry *entry);
 /* Returns 0 while changes wait, and 1 if gathering continues, possibly with a
  * net batch. *has_more and errors are those of gather_group(). */
 int schedule_step(struct apply *a, bool *has_more, struct err *e);
+/* Returns true if the waiting entries are due, as those of a retry are. */
+bool schedule_is_due(const struct apply *a);
 /* While changes wait, returns the time until the next such step. */
 int64_t schedule_left_us(const struct apply *a);
 /* These return true if waiting rows would hold up a comparison of the target

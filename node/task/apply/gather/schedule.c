@@ -240,6 +240,13 @@ int schedule_step(struct apply *a, bool *has_more, struct err *e)
 	return 1;
 }
 
+bool schedule_is_due(const struct apply *a)
+{
+	const struct schedule *s = &a->gather->schedule;
+
+	return s->first <= s->released || due_us(a) <= wall_us(a);
+}
+
 int64_t schedule_left_us(const struct apply *a)
 {
 	const int64_t left_us = due_us(a) - wall_us(a);
