@@ -15,6 +15,7 @@ synod_module(synod_define
     check/single_writer.c
     check/source_costs.c
     check/unsupported_tables.c
+    check/webhooks.c
     common/db_url.c
     common/names.c
     common/options.c
@@ -132,4 +133,4 @@ synod_module(synod_define
     resolve/table/table.c
     resolve/table/type.c
     resolve/table/type_advice.c
-  NEEDS synod_config synod_connectors synod_core synod_script)
+  NEEDS synod_config synod_connectors synod_core synod_httpclient synod_script)

@@ -364,6 +364,24 @@ class BreakerStory(Story):
                         ["breaker_opened", "breaker_closed"])
         self.assertEqual(api.accepted[-1]["data"], {"id": 1, "qty": 1})
 
+    def test_short_the_plan_warns_of_a_webhook_that_is_not_allowed(self):
+        copy = Sqlite(self, "copy")
+        copy.sql(TABLE)
+        self.begin([], target=copy.connection())
+        definition = self.definition([
+            "breaker: { webhook: HOOK }",
+            "alerts: { lag_warn: 30s, webhook: secret://url }"])
+        self.assertNotIn("cannot send", self.cluster.plan(definition).stdout)
+
+        node_file = self.dir / "n1.yaml"
+        node_file.write_text(node_file.read_text().replace('["127.0.0.1"]', "[]"))
+        self.cluster.restart("n1")
+        plan = self.cluster.plan(definition).stdout
+        for key in ("alerts", "breaker"):
+            self.assertRegex(plan, f"cannot send to {key}.webhook: .*outbound: {{ allow")
+        self.assertNotIn("hidden-path", plan)
+        self.assertEqual(self.receiver.requests, [])
+
     def test_a_webhook_obeys_the_node_file_and_may_hang(self):
         keys = ["breaker: { open_after: 1, probe: 200ms, webhook: HOOK }"]
         self.begin(keys)

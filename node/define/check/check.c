@@ -31,6 +31,7 @@ void check_definition(struct compile *c)
 	check_single_writers(c);
 	check_masked_columns(c);
 	check_net_batches(c);
+	check_webhooks(c);
 	check_databases(c);
 	note_unreached(c);
 }

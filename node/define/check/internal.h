@@ -57,4 +57,7 @@ void check_single_writers(struct compile *c);
 bool check_exclude_unsupported(struct compile *c,
 			       const struct connector_findings *found);
 
+/* -- webhooks.c ------------------------------------------------------------ */
+void check_webhooks(struct compile *c);
+
 #endif
