@@ -98,16 +98,3 @@ uint64_t histogram_quantile(const struct histogram *h, double q)
 	}
 	return max;
 }
-
-void histogram_merge(struct histogram *into, const struct histogram *from)
-{
-	raise_max(into, atomic_load_explicit(&from->max, memory_order_relaxed));
-	for (unsigned i = 0; i < HISTOGRAM_BUCKETS; i++) {
-		uint64_t n = count_of(from, i);
-		if (n)
-			add_to(&into->count[i], n);
-	}
-	add_to(&into->n, atomic_load_explicit(&from->n, memory_order_relaxed));
-	add_to(&into->sum,
-	       atomic_load_explicit(&from->sum, memory_order_relaxed));
-}

@@ -20,7 +20,6 @@ void histogram_add(struct histogram *h, uint64_t value);
 /* Upper bound of the bucket in which the q-quantile (0..1) lies; never above
  * the largest value added. 0 when empty. */
 uint64_t histogram_quantile(const struct histogram *h, double q);
-void histogram_merge(struct histogram *into, const struct histogram *from);
 /* Bounds of a bucket, for exposition and tests: [low, high]. */
 unsigned histogram_bucket(uint64_t value);
 void histogram_bounds(unsigned bucket, uint64_t *low, uint64_t *high);

@@ -69,17 +69,6 @@ void log_set_node(const char *name)
 	CHECK(pthread_mutex_unlock(&node_lock) == 0);
 }
 
-bool log_parse_level(const char *text, enum log_level *level)
-{
-	for (int i = 0; i < LOG__N; i++) {
-		if (strcmp(text, level_names[i]) != 0)
-			continue;
-		*level = (enum log_level)i;
-		return true;
-	}
-	return false;
-}
-
 const char *log_level_name(enum log_level level)
 {
 	CHECK(level >= 0 && level < LOG__N);

@@ -23,7 +23,6 @@ void log_set_level(enum log_level level);
 /* Of what goes to stderr; base/log_recent.h has logfmt in any case. */
 void log_set_format(enum log_format format);
 void log_set_node(const char *name); /* the node= of each line; copied */
-bool log_parse_level(const char *text, enum log_level *level);
 const char *log_level_name(enum log_level level);
 
 /* fmt gives the key=value pairs behind event=; quote texts with LOG_Q. */

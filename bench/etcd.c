@@ -153,11 +153,6 @@ uint16_t etcd_leader_port(const struct etcd *t)
 	return t->nodes[t->leader].port;
 }
 
-unsigned etcd_leader(const struct etcd *t)
-{
-	return t->leader;
-}
-
 pid_t etcd_pid(const struct etcd *t, unsigned i)
 {
 	return t->nodes[i].process.pid;

@@ -27,7 +27,6 @@ int etcd_open(struct etcd **out, struct err *e);
 void etcd_close(struct etcd *t); /* NULL is allowed */
 
 uint16_t etcd_leader_port(const struct etcd *t); /* of its clients */
-unsigned etcd_leader(const struct etcd *t);      /* 0 .. 2 */
 pid_t etcd_pid(const struct etcd *t, unsigned i);
 
 #endif

@@ -346,11 +346,6 @@ const char *kafka_server_secure(const struct kafka_server *s)
 	return s->secure;
 }
 
-const char *kafka_server_dir(const struct kafka_server *s)
-{
-	return s->scratch.path;
-}
-
 struct process *kafka_server_broker(struct kafka_server *s)
 {
 	return &s->broker;

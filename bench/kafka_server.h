@@ -35,8 +35,6 @@ void kafka_server_close(struct kafka_server *s);
 
 const char *kafka_server_brokers(const struct kafka_server *s); /* HOST:PORT */
 const char *kafka_server_secure(const struct kafka_server *s);  /* likewise */
-/* It has broker.log, connect.log, and Connect's file "offsets". */
-const char *kafka_server_dir(const struct kafka_server *s);
 
 /* To be frozen, killed or measured. */
 struct process *kafka_server_broker(struct kafka_server *s);

@@ -100,11 +100,6 @@ const char *my_server_socket(const struct my_server *s)
 	return s->socket;
 }
 
-const char *my_server_dir(const struct my_server *s)
-{
-	return s->service.data;
-}
-
 double my_server_cpu_s(const struct my_server *s)
 {
 	return (double)process_family_cpu_us(s->service.process.pid) / 1e6;

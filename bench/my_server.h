@@ -40,7 +40,6 @@ void my_server_close(struct my_server *s);
 const char *my_server_host(const struct my_server *s); /* "127.0.0.1" */
 uint16_t my_server_port(const struct my_server *s);
 const char *my_server_socket(const struct my_server *s); /* its path */
-const char *my_server_dir(const struct my_server *s);    /* of its files */
 
 /* CPU seconds that it has used until now. */
 double my_server_cpu_s(const struct my_server *s);

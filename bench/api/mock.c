@@ -133,11 +133,6 @@ static char *dump_locked(struct mock *m, const json_t *list)
 	return text;
 }
 
-char *mock_overwritten(struct mock *m)
-{
-	return dump_locked(m, m->store.overwritten);
-}
-
 char *mock_received(struct mock *m)
 {
 	return dump_locked(m, m->received);

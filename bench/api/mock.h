@@ -98,8 +98,6 @@ char *mock_records(struct mock *m, const char *table);
 /* One field as plain text. NULL: it is null, or it or its record is absent. */
 char *mock_field(struct mock *m, const char *table, const char *id,
 		 const char *field);
-/* A list of {table, id, field, value}: what n_overwritten counts. */
-char *mock_overwritten(struct mock *m);
 /* A list of {id, path, body, status}: what /receive was sent, in order. */
 char *mock_received(struct mock *m);
 

@@ -180,7 +180,7 @@ void replica_quarantine(struct replica *r, uint64_t peer, bool is_on);
 struct replica_view {
 	enum replica_state state;
 	uint64_t term, leader_id; /* 0: none known */
-	uint64_t first_cached, last_index, commit_index, applied_index;
+	uint64_t last_index, commit_index, applied_index;
 	size_t proposals, proposal_bytes, cache_bytes;
 	size_t lag_bytes; /* committed, and not yet durable in the state */
 	/* The first entry of this term is committed: reads and membership

@@ -24,7 +24,6 @@ void replica_view(const struct replica *r, struct replica_view *out)
 		.state = view_state(r),
 		.term = r->raft.current_term,
 		.leader_id = r->is_running ? replica_leader(r) : 0,
-		.first_cached = r->raft.log.offset + 1,
 		.last_index = guard_last_index(&r->raft),
 		.commit_index = r->raft.commit_index,
 		.applied_index = r->durable_applied,

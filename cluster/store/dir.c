@@ -218,11 +218,6 @@ fail:
 	return rc;
 }
 
-const char *store_dir_path(const struct store_dir *d)
-{
-	return d->path;
-}
-
 const struct store_identity *store_dir_identity(const struct store_dir *d)
 {
 	return &d->id;

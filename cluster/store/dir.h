@@ -47,7 +47,6 @@ struct store_dir;
  * locks. */
 int store_dir_open(struct store_dir **out, const char *path,
 		   const struct store_identity *want, struct err *e);
-const char *store_dir_path(const struct store_dir *d);
 const struct store_identity *store_dir_identity(const struct store_dir *d);
 /* Durable on return. The id can be set once; another one is ERR_IDENTITY. */
 int store_dir_set_cluster(struct store_dir *d,

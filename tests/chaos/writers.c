@@ -159,14 +159,6 @@ struct writers *writers_start(struct fleet *f)
 	return all;
 }
 
-uint64_t writers_count(struct writers *all)
-{
-	pthread_mutex_lock(&all->lock);
-	uint64_t n = all->n_acked;
-	pthread_mutex_unlock(&all->lock);
-	return n;
-}
-
 int writers_wait_progress(struct writers *all, uint64_t n, int timeout_ms,
 			  struct err *e)
 {

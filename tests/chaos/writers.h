@@ -23,8 +23,6 @@ struct acked {
 struct writers;
 
 struct writers *writers_start(struct fleet *f);
-/* How many have been acknowledged so far. */
-uint64_t writers_count(struct writers *w);
 /* Wait until n more are acknowledged than at the call. */
 int writers_wait_progress(struct writers *w, uint64_t n, int timeout_ms,
 			  struct err *e);

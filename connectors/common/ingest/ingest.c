@@ -19,8 +19,6 @@ enum { ARENA_BYTES = 16384, ROWS_MAX = 5000, PLACE_BYTES = 128 };
 
 const char *const ingest_missings[] = {"keep", "null", "refuse", NULL};
 const char *const ingest_epochs[] = {"auto", "s", "ms", "us", "ns", NULL};
-const char *const ingest_formats[] = {"row", "debezium", "cloudevents", NULL};
-const char *const ingest_decimals[] = {"precise", "string", "double", NULL};
 const char *const ingest_starts[] = {"earliest", "latest", NULL};
 
 /* A value of JSON, and what Kafka Connect says of it, or nothing. */

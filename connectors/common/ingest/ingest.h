@@ -4,9 +4,9 @@
  * What a kind has to fill (it links synod_ingest):
  *   traits   gives_what_fits. Then no plan asks `describe` about a table that
  *            is read, and `refuses` may say NULL to all.
- *   options  INGEST_OPTIONS. Beside them either EVENT_OPTIONS or, in a kind
- *            that is told no events, INGEST_FORM_OPTIONS. INGEST_START_OPTION,
- *            which the kind heeds itself, where a broker keeps the past.
+ *   options  INGEST_OPTIONS, and for a broker EVENT_OPTIONS. If the broker
+ *            keeps past messages, also INGEST_START_OPTION, which the
+ *            connector evaluates itself.
  *   check    calls ingest_check with all its tables.
  *   capture  ingest_open in open; in poll ingest_take for each message, then
  *            change_end if w->is_open. A table that is paused is not in the
@@ -22,10 +22,8 @@
 #include "connectors/interface/describe.h"
 #include "proto/change.h"
 
-extern const char *const ingest_missings[],
-	*const ingest_epochs[], *const ingest_formats[],
-					*const ingest_decimals[],
-						*const ingest_starts[];
+extern const char *const ingest_missings[], *const ingest_epochs[],
+						    *const ingest_starts[];
 
 /* clang-format off */
 #define INGEST_OPTIONS \
@@ -40,15 +38,6 @@ extern const char *const ingest_missings[],
 		"auto picks the unit that gives a date between 1980 and " \
 		"2200.", \
 	 .preset = "auto", .words = ingest_epochs}
-#define INGEST_FORM_OPTIONS \
-	{.name = "format", \
-	 .doc = "Message format. Unless it is row, the format of each " \
-		"message is detected automatically.", \
-	 .words = ingest_formats}, \
-	{.name = "decimal", \
-	 .doc = "The decimal.handling.mode of the Debezium connector that " \
-		"produced the messages.", \
-	 .words = ingest_decimals}
 #define INGEST_START_OPTION \
 	{.name = "start", \
 	 .doc = "Source only: whether to start with the oldest available " \

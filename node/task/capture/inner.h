@@ -211,17 +211,6 @@ static inline uint32_t capture_connection(const struct capture *c)
 	return task_connection(c->spec->id);
 }
 
-static inline const char *capture_name(const struct capture *c)
-{
-	return catalog_name(c->spec->catalog, capture_connection(c), "");
-}
-
-static inline uint32_t capture_sync_of(const struct capture *c,
-				       const struct connector_table *t)
-{
-	return catalog_table(c->spec->catalog, t->table->id)->sync->id;
-}
-
 static inline int64_t capture_now(const struct capture *c)
 {
 	return c->ports->now_us(c->ports->ctx);

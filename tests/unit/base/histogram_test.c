@@ -80,26 +80,6 @@ static void test_histogram_empty_is_zero(void **state)
 	assert_true(histogram_quantile(&histogram, 0.99) == 0);
 }
 
-static void test_histogram_merge_is_adding_both(void **state)
-{
-	static struct histogram one, two, both;
-	struct rng r;
-
-	rng_init(&r, 6);
-	for (int i = 0; i < 5000; i++) {
-		uint64_t value = rng_u64(&r) >> rng_below(&r, 64);
-		histogram_add(i % 3 ? &one : &two, value);
-		histogram_add(&both, value);
-	}
-	histogram_merge(&one, &two);
-
-	for (unsigned i = 0; i < HISTOGRAM_BUCKETS; i++)
-		assert_true(one.count[i] == both.count[i]);
-	assert_true(one.n == both.n);
-	assert_true(one.sum == both.sum);
-	assert_true(one.max == both.max);
-}
-
 static void *add_thousands(void *ctx)
 {
 	struct rng r;
@@ -139,7 +119,6 @@ int main(void)
 		cmocka_unit_test(
 			test_histogram_quantiles_against_sorted_samples),
 		cmocka_unit_test(test_histogram_empty_is_zero),
-		cmocka_unit_test(test_histogram_merge_is_adding_both),
 		cmocka_unit_test(test_histogram_loses_nothing_between_threads),
 	};
 

@@ -83,20 +83,6 @@ static void test_log_quote_cuts_what_is_too_long(void **state)
 	assert_string_equal(quoted + strlen(quoted) - 4, "...\"");
 }
 
-static void test_log_levels_have_names(void **state)
-{
-	enum log_level level = LOG__N;
-
-	for (int i = 0; i < LOG__N; i++) {
-		const char *name = log_level_name((enum log_level)i);
-		assert_true(log_parse_level(name, &level));
-		assert_int_equal(level, i);
-	}
-	assert_false(log_parse_level("loud", &level));
-	assert_false(log_parse_level("", &level));
-	assert_int_equal(level, LOG_ERROR); /* untouched */
-}
-
 static void log_three_lines(void *ctx)
 {
 	log_event(LOG_INFO, "started", "n=%d path=%s", 3, LOG_Q("a b"));
@@ -323,7 +309,6 @@ int main(void)
 		cmocka_unit_test(test_log_quotes_only_what_needs_it),
 		cmocka_unit_test(test_log_quotes_do_not_share_their_room),
 		cmocka_unit_test(test_log_quote_cuts_what_is_too_long),
-		cmocka_unit_test(test_log_levels_have_names),
 		cmocka_unit_test(test_log_writes_one_line_for_one_event),
 		cmocka_unit_test(test_log_cuts_a_long_line),
 		cmocka_unit_test(test_log_has_priorities_for_the_journal),

@@ -64,7 +64,6 @@ static void test_a_new_directory_belongs_to_its_node(void **state)
 	data_dir(path, *state);
 	struct store_dir *d = open_ok(path);
 	const struct store_identity *id = store_dir_identity(d);
-	assert_string_equal(store_dir_path(d), path);
 	assert_int_equal(id->node_id, 11);
 	assert_string_equal(id->node_name, "n1");
 	assert_string_equal(id->cluster_name, "demo");
