@@ -267,7 +267,7 @@ static void repair_and_undo(void **state)
 		SUITE_FACTOR);
 
 	(void)snprintf(undo, sizeof undo, "reconcile undo %llu --yes 2>&1",
-		       reconcile(s, repair, "reconcile undo "));
+		       reconcile(s, repair, "repair undo "));
 	suite_wait_whole(s, false);
 	reconcile(s, undo, each);
 	reconcile(s, repair, each);
