@@ -58,6 +58,7 @@ class Documents(Refill):
         if way == BOTH_WAYS:  # Those updates must not be concurrent with the refill.
             self.people.update_one({"login": "1"}, {"$set": {"name": "seen"}})
             self.wait_equal(lambda: self.pg.value("SELECT name FROM person WHERE id = '1'"), "seen")
+            self.cluster.ctl("sync", "wait", "s")
 
     def names(self):
         return {d["login"]: d["name"] for d in self.people.find()}
