@@ -98,7 +98,7 @@ export function table(label, titles, rows) {
 
 export function needs(role, what) {
   return !may(role) && note('needs', `${what} requires the ${role} role. `, el('a', { href: '#/signin' }, 'Sign in'),
-    ' with a token that has it, or get a login link with ', typed('page', 'token'), '.');
+    ' with a token that has it, or get a login link with ', typed('console', 'token'), '.');
 }
 
 // Pieces side by side, as parts of a whole: [[class, size], ...].

@@ -62,7 +62,7 @@ export function drawSidebar(route) {
 function drawTrouble({ trouble, heardAt, session, hasLostToken }) {
   if (!trouble) {
     return hasLostToken && session?.has_token === false && [badge('Your token has expired or is not valid.', 'warn'),
-      ' Sign in with another token, or get a new link with ', typed('page', 'token'), '.'];
+      ' Sign in with another token, or get a new link with ', typed('console', 'token'), '.'];
   }
   const since = heardAt ? ` The data shown is from ${time(heardAt)}.` : '';
   if (needsSignIn()) return session && [badge('Your session has ended.', 'warn'), since, ' ', signInButton()];
