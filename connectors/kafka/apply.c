@@ -170,9 +170,13 @@ static int find_output(struct kafka_pass *p, const struct event_message *m,
 		return p->table && (rc == ERR_SCHEMA || rc == ERR_PERMISSION)
 			       ? err_about(e, rc, p->table->side->table, NULL)
 			       : rc;
+	struct kafka_output *o = &h->outputs[*out];
+
+	if (!o->table && kafka_recreated_check_routed(h, o, e))
+		return e->code;
 	if (*out >= h->n_fixed)
-		h->outputs[*out].table = p->table;
-	return topic_takes(&h->outputs[*out].topic, p->producer->codec, m, e);
+		o->table = p->table;
+	return topic_takes(&o->topic, p->producer->codec, m, e);
 }
 
 static int find_outputs(struct kafka_pass *p, const struct event_messages *made,
@@ -425,14 +429,16 @@ int kafka_apply_heartbeat(struct apply_handle *h, struct err *e)
 
 int kafka_apply_flush(struct apply_handle *h, struct err *e)
 {
-	struct kafka_producer *p = &h->producers[0];
+	struct kafka_producer *p = &h->producers[h->turn];
 
 	if (!h->is_connected)
 		return refuse_unconnected(e);
-	if (!h->is_quick)
-		return 0;
-	int rc = h->stored_index == h->at.index ? 0 : store(h, p, e);
-	rc = rc ? rc : kafka_producer_drain(p, e);
+	int rc = kafka_recreated_watch(h, e);
+
+	if (rc > 0 ||
+	    (rc == 0 && h->is_quick && h->stored_index != h->at.index))
+		rc = store(h, p, e);
+	rc = rc ? rc : kafka_producer_commit(p, e);
 	h->is_connected = rc == 0;
 	return rc;
 }

@@ -1,5 +1,6 @@
 /* What the files of the target share: apply_open.c takes the task over,
- * apply_topics.c provides the topics, and apply.c writes.
+ * apply_topics.c provides the topics, apply_recreated.c notices those that were
+ * replaced, and apply.c writes.
  *
  * Nothing is ever aborted, and no transaction stays open between two calls,
  * which would hold up each reader of the topics. What a call has sent of a
@@ -31,10 +32,13 @@ struct kafka_output {
 	/* By partition: our last message there, if it may follow the
 	 * checkpoint. */
 	struct event_place *ends;
+	uint64_t id; /* topic_id.h; 0 if it is unknown, or no table writes here
+		      */
+	/* It needs a record in the checkpoint topic; that was sent. */
+	bool is_written, is_recorded;
 
 	/* -- of a topic that was first seen in a message -- */
-	bool is_listed; /* in kafka_checkpoint.topics */
-	bool is_written, is_recorded;
+	bool is_listed;  /* in kafka_checkpoint.topics */
 	int64_t used_ms; /* apply_handle.stored_ms at its last message */
 };
 
@@ -60,6 +64,8 @@ struct apply_handle {
 	struct kafka_tail tail;   /* open only within a call that needs it */
 	struct event_place last_end; /* the highest that was read back */
 	uint64_t layout;
+	struct kafka_broker id_broker; /* is asked for the IDs of the topics */
+	int64_t watched_ms;            /* when it last was */
 
 	struct kafka_producer producers[KAFKA_IDS]; /* quick: the first */
 	size_t turn;
@@ -97,6 +103,11 @@ int kafka_outputs_adopt_written(struct apply_handle *h, struct err *e);
  * ERR_SCHEMA: the task has written to it, and it was deleted. */
 int kafka_outputs_find(struct apply_handle *h, const char *name, size_t *out,
 		       struct err *e);
+/* 1: an earlier session has written to the topic, and *out is its record. The
+ * open transaction must have no record in the checkpoint topic yet, or reading
+ * that topic would wait for it. */
+int kafka_outputs_find_record(struct apply_handle *h, const char *name,
+			      struct kafka_topic_record *out, struct err *e);
 bool kafka_outputs_are_full(const struct apply_handle *h);
 /* Add a topic to the list in h->at; remove the idle ones, or all. Remove topics
  * only when h->at covers all messages that were sent. */
@@ -108,5 +119,16 @@ int kafka_outputs_record(struct apply_handle *h, struct kafka_producer *p,
 /* Says which table an error of this topic is about; returns code. */
 int kafka_apply_blame(const struct apply_handle *h, const char *topic, int code,
 		      struct err *e);
+
+/* -- apply_recreated.c ----------------------------------------------------- */
+/* These raise a notice if a topic was created again since the task wrote to it.
+ * The first is a step of kafka_apply_connect. The second is called before a
+ * table first writes to a topic that is not its own. */
+int kafka_recreated_check_fixed(struct apply_handle *h, struct err *e);
+int kafka_recreated_check_routed(struct apply_handle *h, struct kafka_output *o,
+				 struct err *e);
+/* Checks all open topics if that is due. No transaction may be open. 1: a
+ * checkpoint must be stored. After an error, the handle must connect again. */
+int kafka_recreated_watch(struct apply_handle *h, struct err *e);
 
 #endif

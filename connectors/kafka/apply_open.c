@@ -87,6 +87,7 @@ static void close_producers(struct apply_handle *h)
 {
 	for (size_t i = 0; i < KAFKA_IDS; i++)
 		kafka_producer_close(&h->producers[i]);
+	kafka_broker_close(&h->id_broker);
 	h->is_connected = false;
 	h->turn = 0;
 }
@@ -215,7 +216,8 @@ static int claim(struct apply_handle *h, struct err *e)
 	for (size_t i = 0; rc == 0 && i < n; i++) {
 		struct kafka_producer *p = &h->producers[i];
 
-		rc = kafka_checkpoint_send(p, &h->records, &h->at, e);
+		rc = kafka_outputs_record(h, p, e);
+		rc = rc ? rc : kafka_checkpoint_send(p, &h->records, &h->at, e);
 		if (rc == 0)
 			rc = kafka_checkpoint_sweep(p, &h->records, h->at.epoch,
 						    e);
@@ -236,6 +238,7 @@ int kafka_apply_connect(struct apply_handle *h, struct err *e)
 	if (rc == 0)
 		rc = !h->at.epoch && h->setup.known_index ? regain(h, e)
 							  : read_ends(h, e);
+	rc = rc ? rc : kafka_recreated_check_fixed(h, e);
 	rc = rc ? rc : claim(h, e);
 	kafka_tail_close(&h->tail);
 	h->is_connected = rc == 0;

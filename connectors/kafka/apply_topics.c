@@ -6,8 +6,8 @@
  *   - Without transactions, the checkpoint lists a topic before a message is
  *     sent to it, so that the next owner knows where to look for messages that
  *     follow the checkpoint. An idle topic is removed from the list.
- *   - Each has a record of its own, so that a deleted topic is not mistaken for
- *     a new one. */
+ *   - Each has a record of its own, as do the topics of the tables, so that a
+ *     deleted topic is not mistaken for a new one. */
 #include <stdlib.h>
 
 #include "base/check.h"
@@ -120,6 +120,7 @@ static void begin_output(struct kafka_output *o)
 {
 	free(o->ends);
 	o->ends = mem_zero((size_t)o->topic.n_partitions, sizeof *o->ends);
+	o->is_written = o->is_recorded = false;
 }
 
 static int refuse_deleted(const char *name, struct err *e)
@@ -347,29 +348,50 @@ bool kafka_outputs_are_full(const struct apply_handle *h)
 	return h->n_outputs - h->n_fixed >= KAFKA_OPEN_TOPICS_MAX;
 }
 
-/* The open transaction must have no record in the checkpoint topic yet, or
- * reading that topic would wait for it. */
+static int open_tail(struct apply_handle *h, struct err *e)
+{
+	return h->tail.asker.rk ? 0
+				: kafka_tail_open(&h->tail, &h->options,
+						  &h->is_interrupted, e);
+}
+
+static int read_topic_records(struct apply_handle *h, struct err *e)
+{
+	struct map *records = map_new();
+	int rc = open_tail(h, e);
+
+	if (rc == 0)
+		rc = kafka_checkpoint_read_topics(&h->tail, &h->records,
+						  records, e);
+	if (rc)
+		map_free(records);
+	else
+		h->recorded = records;
+	return rc;
+}
+
+int kafka_outputs_find_record(struct apply_handle *h, const char *name,
+			      struct kafka_topic_record *out, struct err *e)
+{
+	const int rc = h->recorded ? 0 : read_topic_records(h, e);
+	struct bytes found;
+
+	if (rc || !map_get(h->recorded, bytes_of_text(name), &found))
+		return rc;
+	memcpy(out, found.data, sizeof *out);
+	return 1;
+}
+
 static int check_never_written(struct apply_handle *h, const char *name,
 			       struct err *e)
 {
-	struct bytes unused;
+	struct kafka_topic_record unused;
 
 	if (kafka_option_is(&h->options, "lost", "skip"))
 		return 0;
-	if (!h->recorded) {
-		h->recorded = map_new();
-		const int rc = kafka_checkpoint_read_topics(
-			&h->tail, &h->records, h->recorded, e);
+	const int rc = kafka_outputs_find_record(h, name, &unused, e);
 
-		if (rc) {
-			map_free(h->recorded);
-			h->recorded = NULL;
-			return rc;
-		}
-	}
-	return map_get(h->recorded, bytes_of_text(name), &unused)
-		       ? refuse_deleted(name, e)
-		       : 0;
+	return rc > 0 ? refuse_deleted(name, e) : rc;
 }
 
 static int open_output(struct apply_handle *h, const char *name, struct err *e)
@@ -379,9 +401,7 @@ static int open_output(struct apply_handle *h, const char *name, struct err *e)
 
 	if (!kafka_topic_is_name(name))
 		return kafka_topic_misnamed(name, e);
-	int rc = c->rk ? 0
-		       : kafka_tail_open(&h->tail, &h->options,
-					 &h->is_interrupted, e);
+	int rc = open_tail(h, e);
 	rc = rc ? rc : kafka_topic_count(c, &t, e);
 	if (rc == 0 && !t.n_partitions) {
 		rc = check_never_written(h, name, e);
@@ -413,13 +433,17 @@ int kafka_outputs_record(struct apply_handle *h, struct kafka_producer *p,
 {
 	int rc = 0;
 
-	for (size_t i = h->n_fixed; rc == 0 && i < h->n_outputs; i++) {
+	for (size_t i = 1; rc == 0 && i < h->n_outputs; i++) {
 		struct kafka_output *o = &h->outputs[i];
 
 		if (o->is_recorded || !o->is_written)
 			continue;
 		o->is_recorded = true;
-		rc = kafka_checkpoint_send_topic(p, &h->records, o->name, e);
+		rc = kafka_checkpoint_send_topic(
+			p, &h->records, o->name,
+			(struct kafka_topic_record){
+				o->id, o->table ? o->table->table->id : 0},
+			e);
 	}
 	return rc;
 }

@@ -17,7 +17,8 @@ enum {
 	QUOTE_BYTES = 200,
 };
 
-/* The versions that we speak; all are in Kafka 2.1 to 4. */
+/* The versions that we speak. All are in Kafka 2.1 to 4, except for that of
+ * Metadata, which is optional. */
 static const struct {
 	const char *name;
 	int16_t key, min, max;
@@ -31,6 +32,7 @@ static const struct {
 	[KAFKA_END_TRANSACTION] = {"EndTxn", 26, 0, 2},
 	[KAFKA_PRODUCE] = {"Produce", 0, 3, 7},
 	[KAFKA_OFFSET_COMMIT] = {"OffsetCommit", 8, 3, 4},
+	[KAFKA_METADATA] = {"Metadata", 3, 10, 10},
 };
 
 /* -- requests -------------------------------------------------------------- */

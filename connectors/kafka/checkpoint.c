@@ -6,7 +6,7 @@
 #include "connectors/common/value/json_walk.h"
 #include "connectors/common/value/text.h"
 
-enum { KEY_BYTES = 96 + KAFKA_TOPIC_NAME_MAX, NUMBERS_BYTES = 256 };
+enum { KEY_BYTES = 96 + KAFKA_TOPIC_NAME_MAX, NUMBERS_BYTES = 320 };
 
 #define TOPIC_KEY "%s/%" PRIu32 "/topic/"
 
@@ -66,6 +66,7 @@ bool kafka_checkpoint_parse(struct bytes value, struct kafka_checkpoint *out)
 	/* A record without these says of no table that it had its topic. */
 	(void)read_number(value, "\"table\"", &c.table_id);
 	(void)read_number(value, "\"naming\"", &c.naming);
+	(void)read_number(value, "\"ids\"", &c.ids);
 	const struct bytes topics = json_walk_member(value, "\"topics\"");
 	if (topics.len && topics.data[0] == '"')
 		c.topics = (struct bytes){topics.data + 1, topics.len - 2};
@@ -186,9 +187,10 @@ int kafka_checkpoint_send(struct kafka_producer *p,
 		 "{\"index\":%" PRIu64 ",\"sent\":%" PRIu64
 		 ",\"ordinal\":%" PRIu32 ",\"piece\":%" PRIu32
 		 ",\"loose_ms\":%" PRIu64 ",\"layout\":%" PRIu64
-		 ",\"table\":%" PRIu64 ",\"naming\":%" PRIu64,
+		 ",\"table\":%" PRIu64 ",\"naming\":%" PRIu64
+		 ",\"ids\":%" PRIu64,
 		 c->index, c->sent.index, c->sent.ordinal, c->sent.piece,
-		 c->loose_ms, c->layout, c->table_id, c->naming);
+		 c->loose_ms, c->layout, c->table_id, c->naming, c->ids);
 	value_buf_put(&value, numbers, strlen(numbers));
 	/* A topic name has no character that JSON escapes. */
 	if (c->topics.len) {
@@ -230,25 +232,58 @@ static int send_topic(struct kafka_producer *p, const struct kafka_records *l,
 
 int kafka_checkpoint_send_topic(struct kafka_producer *p,
 				const struct kafka_records *l, const char *name,
-				struct err *e)
+				struct kafka_topic_record record, struct err *e)
 {
-	return send_topic(p, l, bytes_of_text(name), bytes_of_text("{}"), e);
+	char value[NUMBERS_BYTES];
+
+	(void)snprintf(value, sizeof value,
+		       "{\"id\":%" PRIu64 ",\"table\":%" PRIu64 "}", record.id,
+		       record.table_id);
+	return send_topic(p, l, bytes_of_text(name), bytes_of_text(value), e);
 }
 
 struct topic_reading {
 	char head[KEY_BYTES];
 	struct map *names;
+	struct map
+		*offsets; /* of their records, as older ones may come later */
 };
+
+static bool is_newest_record(const struct topic_reading *r, struct bytes name,
+			     int64_t offset)
+{
+	struct bytes found;
+	int64_t newest = -1;
+
+	if (map_get(r->offsets, name, &found))
+		memcpy(&newest, found.data, sizeof newest);
+	if (offset < newest)
+		return false;
+	map_put(r->offsets, name,
+		(struct bytes){(const uint8_t *)&offset, sizeof offset});
+	return true;
+}
 
 static bool take_topic(void *ctx, const rd_kafka_message_t *m)
 {
 	const struct topic_reading *r = ctx;
 	const size_t len = strlen(r->head);
 	const uint8_t *key = m->key;
+	struct bytes value = {m->payload, m->len};
+	struct kafka_topic_record record = {0};
 
-	if (m->payload && m->key_len > len && memcmp(key, r->head, len) == 0)
-		map_put(r->names, (struct bytes){key + len, m->key_len - len},
-			bytes_of_text(""));
+	if (!m->payload || m->key_len <= len || memcmp(key, r->head, len) != 0)
+		return false;
+	const struct bytes name = {key + len, m->key_len - len};
+
+	if (!is_newest_record(r, name, m->offset))
+		return false;
+	if (json_walk_whole(value, &value) && value.data[0] == '{') {
+		(void)read_number(value, "\"id\"", &record.id);
+		(void)read_number(value, "\"table\"", &record.table_id);
+	}
+	map_put(r->names, name,
+		(struct bytes){(const uint8_t *)&record, sizeof record});
 	return false;
 }
 
@@ -256,11 +291,14 @@ int kafka_checkpoint_read_topics(struct kafka_tail *tail,
 				 const struct kafka_records *l,
 				 struct map *names, struct err *e)
 {
-	struct topic_reading r = {.names = names};
+	struct topic_reading r = {.names = names, .offsets = map_new()};
 	const struct kafka_search search = {l->topic, 1, take_topic, &r};
 
 	snprintf(r.head, sizeof r.head, TOPIC_KEY, l->cluster, l->task_id);
-	return kafka_tail_search(tail, &search, e);
+	const int rc = kafka_tail_search(tail, &search, e);
+
+	map_free(r.offsets);
+	return rc;
 }
 
 int kafka_checkpoint_sweep_topics(struct kafka_producer *p,

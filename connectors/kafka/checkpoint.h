@@ -25,6 +25,7 @@ struct kafka_checkpoint {
 	/* Tables up to this id have had their topics, while the options that
 	 * name those had this digest. */
 	uint64_t table_id, naming;
+	uint64_t ids; /* a digest of the IDs of those topics, or 0 */
 	/* With loose_ms: the topics, other than those of the tables, that such
 	 * messages may be in. Names separated by commas; borrowed. */
 	struct bytes topics;
@@ -57,12 +58,17 @@ int kafka_checkpoint_send(struct kafka_producer *p,
 int kafka_checkpoint_sweep(struct kafka_producer *p, struct kafka_records *l,
 			   uint64_t kept_epoch, struct err *e);
 
-/* Records that the task has written to a topic. */
+/* The task has written to a topic. A number that is unknown is 0. */
+struct kafka_topic_record {
+	uint64_t id;       /* of the topic (topic_id.h) */
+	uint64_t table_id; /* of a table whose messages go there */
+};
 int kafka_checkpoint_send_topic(struct kafka_producer *p,
 				const struct kafka_records *l, const char *name,
+				struct kafka_topic_record record,
 				struct err *e);
-/* Adds the names of those topics to the map. It reads the whole checkpoint
- * topic. */
+/* Adds those records to the map, by the names of their topics. It reads the
+ * whole checkpoint topic. */
 int kafka_checkpoint_read_topics(struct kafka_tail *tail,
 				 const struct kafka_records *l,
 				 struct map *names, struct err *e);

@@ -27,7 +27,7 @@ void kafka_put_bytes(struct value_buf *buf, struct bytes data)
 	value_buf_put(buf, data.data, data.len);
 }
 
-static struct bytes take(struct value_reader *r, int64_t len)
+struct bytes kafka_get_raw(struct value_reader *r, int64_t len)
 {
 	r->is_bad |= len > r->end - r->at;
 	if (r->is_bad || len <= 0)
@@ -38,7 +38,7 @@ static struct bytes take(struct value_reader *r, int64_t len)
 
 int64_t kafka_get_int(struct value_reader *r, enum kafka_width width)
 {
-	const struct bytes encoded = take(r, width);
+	const struct bytes encoded = kafka_get_raw(r, width);
 	uint64_t n = encoded.len && encoded.data[0] & 0x80 ? UINT64_MAX : 0;
 
 	for (size_t i = 0; i < encoded.len; i++)
@@ -48,12 +48,12 @@ int64_t kafka_get_int(struct value_reader *r, enum kafka_width width)
 
 struct bytes kafka_get_string(struct value_reader *r)
 {
-	return take(r, kafka_get_int(r, KAFKA_INT16));
+	return kafka_get_raw(r, kafka_get_int(r, KAFKA_INT16));
 }
 
 struct bytes kafka_get_bytes(struct value_reader *r)
 {
-	return take(r, kafka_get_int(r, KAFKA_INT32));
+	return kafka_get_raw(r, kafka_get_int(r, KAFKA_INT32));
 }
 
 size_t kafka_get_count(struct value_reader *r)

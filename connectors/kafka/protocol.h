@@ -21,6 +21,7 @@ void kafka_put_bytes(struct value_buf *buf, struct bytes data);
 /* A read past the end sets r->is_bad and returns zero or no bytes. Strings and
  * bytes point into the input, and are empty if they are null. */
 int64_t kafka_get_int(struct value_reader *r, enum kafka_width width);
+struct bytes kafka_get_raw(struct value_reader *r, int64_t len);
 struct bytes kafka_get_string(struct value_reader *r);
 struct bytes kafka_get_bytes(struct value_reader *r);
 /* The length of an array, which never exceeds the remaining input. */

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "connectors/kafka/protocol.h"
 #include "connectors/kafka/sasl.h"
+#include "connectors/kafka/topic_id.h"
 
 static void read_fields(struct bytes input)
 {
@@ -23,6 +24,15 @@ static void read_fields(struct bytes input)
 	}
 }
 
+static void read_topic_ids(struct bytes input)
+{
+	struct value_reader r = value_reader(input);
+
+	(void)kafka_topic_ids_parse(&r, &(struct kafka_topic_id){.name = "t"},
+				    1);
+	CHECK(r.at <= r.end);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
 	const struct bytes input = {data, len};
@@ -33,6 +43,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	int rc;
 
 	read_fields(input);
+	read_topic_ids(input);
 	while ((rc = kafka_sasl_step(&s, input, NULL)) > 0)
 		CHECK(s.n_steps <= 2);
 	CHECK(rc == ERR_PERMISSION);

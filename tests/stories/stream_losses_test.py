@@ -105,7 +105,74 @@ class Brokers(Ingest):
         self.acknowledge("the broker lost Synod's session")
 
 
-class Kafka(Ingest, KafkaStory):
+class Targets(Notices):
+    def stream(self, options):
+        self.db, self.n_rows = Sqlite(self, "db"), 0
+        self.db.sql(f"{ITEM}; {ITEM.replace('item', 'part')}")
+        self.define({"db": self.db.options(), "bus": options},
+                    {"from": "db", "to": "bus", "tables": ["item", "part"]})
+
+    def insert(self, table="item"):
+        self.n_rows += 1
+        self.db.sql(f"INSERT INTO {table} VALUES ({self.n_rows}, 0)")
+        self.cluster.ctl("sync", "wait", "s")
+
+    def lose_messages(self, replace, text):
+        """The target loses the messages of item under an idle task, just before a write, and
+        while no task runs."""
+        self.insert()
+        self.assert_no_notice()
+        replace()
+        self.acknowledge(text)
+
+        self.insert()
+        self.assert_no_notice()
+        replace()
+        self.insert()
+        self.acknowledge(text)
+
+        self.insert()
+        self.assert_no_notice()
+        self.cluster.kill("n1")
+        replace()
+        self.cluster.start("n1")
+        self.acknowledge(text)
+        self.cluster.restart("n1")
+        self.insert()
+        self.assert_no_notice()
+
+
+class Kafka(Ingest, Targets, KafkaStory):
+    def recreate(self, topic="item"):
+        self.broker.delete_topics([topic])
+        self.broker.create_topic(topic)
+
+    def test_kafka_target_topic_is_recreated(self):
+        self.stream(json.loads(self.broker.connection(topic="{table}")))
+        self.insert()
+        self.broker.expire_records("item")
+        # The topic of part has had no message, so it loses nothing.
+        self.cluster.kill("n1")
+        self.recreate("part")
+        self.cluster.start("n1")
+        self.lose_messages(self.recreate, "topic item was deleted and created again")
+
+    def test_kafka_routed_topic_is_recreated(self):
+        self.stream(json.loads(self.broker.connection(
+            delivery="quick", routes={"table": "item", "expression": "'routed'"})))
+        self.insert()
+        self.cluster.restart("n1")
+        self.insert()
+        self.assert_no_notice()
+        self.recreate("routed")
+        self.acknowledge("topic routed was deleted and created again")
+
+        self.cluster.kill("n1")
+        self.recreate("routed")
+        self.cluster.start("n1")
+        self.insert()
+        self.acknowledge("topic routed was deleted and created again")
+
     def test_kafka_source_topic_is_recreated(self):
         self.broker.create_topic("item")
         self.ingest(json.loads(self.broker.connection(lost="skip")))

@@ -1,15 +1,11 @@
 #include "connectors/common/event/truncate.h"
 
-#include <poll.h>
 #include <string.h>
 
-#include "base/advice.h"
 #include "connectors/common/event/maker.h"
+#include "connectors/common/event/notice.h"
 #include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
-
-/* The wait cannot be interrupted, so it is short. */
-enum { NOTICE_POLL_MS = 10, NOTICE_POLLS_MAX = 200 };
 
 static bool skips_truncates_by_choice(const Synod__Definition__Connection *c)
 {
@@ -37,18 +33,10 @@ int event_report_truncate(const struct event_maker *m,
 		lookup_sync_of(t->definition, t->table->id);
 
 	/* A reload has a notice of its own, and an outbox emits no deletes. */
-	if (!setup->report_loss || !sync || !sync->created_level ||
-	    row->kind == TXN_RESTORE ||
+	if (!sync || !sync->created_level || row->kind == TXN_RESTORE ||
 	    m->layouts[maker_table(m, row)].route.outbox ||
 	    skips_truncates_by_choice(setup->target.connection))
 		return 0;
-	for (int i = 0; i < NOTICE_POLLS_MAX; i++) {
-		if (setup->report_loss(setup->ctx, t->table->id,
-				       i ? NULL : truncate_notice(&m->style)))
-			return 0;
-		(void)poll(NULL, 0, NOTICE_POLL_MS);
-	}
-	return err_set(
-		e, ERR_TIMEOUT,
-		"the cluster did not store the notice of a skipped TRUNCATE in time" ADVICE_RETRY);
+	return event_store_notice(setup, t->table->id,
+				  truncate_notice(&m->style), e);
 }

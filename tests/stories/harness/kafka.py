@@ -221,6 +221,12 @@ class Broker:
             done.result(DEADLINE_S)
         wait_until(lambda: not set(names) & set(self.topics()), "the deletion")
 
+    def expire_records(self, topic):
+        """Removes all records of the first partition, as retention does."""
+        whole = confluent_kafka.TopicPartition(topic, 0, confluent_kafka.OFFSET_END)
+        for done in self.admin.delete_records([whole]).values():
+            done.result(DEADLINE_S)
+
     def topic_config(self, name):
         resource = confluent_kafka.admin.ConfigResource("topic", name)
         entries = self.admin.describe_configs([resource])[resource]
