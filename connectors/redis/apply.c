@@ -5,15 +5,22 @@
  *
  * The id of an entry is BASE+INDEX-ORDINAL*2^32+PIECE. A stream that others
  * have filled has ids of milliseconds, and its base leads beyond them. Lua has
- * only doubles, so all of that is counted here. */
+ * only doubles, so all of that is counted here.
+ *
+ * For each stream that was written, the hash has the ID of a table that writes
+ * to it. Trimming keeps a stream and its last entry ID. So if such a stream has
+ * no last ID, it was evicted or deleted. Nothing is added to it until the
+ * cluster has stored a notice, because that would destroy the evidence. */
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/advice.h"
+#include "connectors/common/event/notice.h"
 #include "connectors/common/event/parcel.h"
 #include "connectors/redis/redis.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	/* Of one script, during which the server answers nobody. */
@@ -25,6 +32,9 @@ enum {
 	 * often. */
 	AOF_SYNC_S = 2,
 	OTHER_SYNC_S = 300,
+	/* The interval at which idle streams are checked. */
+	WATCH_MS = 5000,
+	NOTICE_BYTES = 256,
 };
 /* So long a flush waits for a replica. */
 #define REPLICA_MS "200"
@@ -33,6 +43,28 @@ enum {
 	"local was = redis.call('HMGET', KEYS[1], 'epoch', 'at') "  \
 	"if tonumber(was[1] or 0) > tonumber(ARGV[1]) then return " \
 	"redis.error_reply('FENCED the task has a newer owner') end "
+
+/* lost(key) returns the ID of the table if its stream is gone. */
+#define DEFINE_LOST                                                          \
+	"local function lost(key) "                                          \
+	" local id = redis.call('HGET', KEYS[1], 'table:' .. key) "          \
+	" if not id or id == '0' then return nil end "                       \
+	" if redis.call('EXISTS', key) == 0 then return id end "             \
+	" local info = redis.pcall('XINFO', 'STREAM', key) "                 \
+	" for i = 1, #info, 2 do "                                           \
+	"  if info[i] == 'last-generated-id' and info[i + 1] == '0-0' then " \
+	"   return id end "                                                  \
+	" end "                                                              \
+	"end "
+
+/* Of the hash and streams. Returns the place of the first stream that is gone,
+ * and its table; or nothing. */
+static const char lost_script[] =
+	DEFINE_LOST "for i = 2, #KEYS do "
+		    " local id = lost(KEYS[i]) "
+		    " if id then return {i - 2, id} end "
+		    "end "
+		    "return {}";
 
 /* Of the hash; the epoch. */
 static const char open_script[] = READ_HASH
@@ -56,28 +88,38 @@ static const char look_script[] =
 	"return {last, redis.call('HGET', KEYS[1], 'base:' .. KEYS[2]) or '0'}";
 
 /* Of the hash and the streams; the epoch, `at` before and behind, and for each
- * entry the place of its key, `at` behind it, and the words of its XADD with
- * their number. Nothing is undone where a script fails: so the hash is written
- * first, which shows that it can be, and says how far it came. */
-static const char add_script[] = READ_HASH
+ * entry the place of its key, `at` behind it, its table, and the words of its
+ * XADD with their number. Nothing is undone where a script fails: so the hash
+ * is written first, which shows that it can be, and says how far it came. If a
+ * stream is gone, it writes nothing, and answers like lost_script. */
+static const char add_script[] = DEFINE_LOST READ_HASH
 	"if was[1] ~= ARGV[1] or was[2] ~= ARGV[2] then return "
 	" redis.error_reply('CHANGED the checkpoint is another one') end "
-	"local at, i = ARGV[2], 4 "
-	"if #ARGV == 3 and at == ARGV[3] then return 1 end "
+	"local at, i, unmarked = ARGV[2], 4, {} "
+	"if #ARGV == 3 and at == ARGV[3] then return {} end "
+	"while i <= #ARGV do "
+	" local key = KEYS[ARGV[i] + 2] "
+	" local id = not unmarked[key] and lost(key) "
+	" if id then return {ARGV[i], id} end "
+	" unmarked[key], i = true, i + 4 + ARGV[i + 3] "
+	"end "
+	"i = 4 "
 	"redis.call('HSET', KEYS[1], 'at', at) "
 	"while i <= #ARGV do "
-	" local last = i + 2 + ARGV[i + 2] "
-	" local said = redis.pcall('XADD', KEYS[ARGV[i] + 2], "
-	"  unpack(ARGV, i + 3, last)) "
+	" local key, last = KEYS[ARGV[i] + 2], i + 3 + ARGV[i + 3] "
+	" local said = redis.pcall('XADD', key, unpack(ARGV, i + 4, last)) "
 	" if type(said) == 'table' then "
 	"  redis.call('HSET', KEYS[1], 'at', at) return said end "
-	" at, i = ARGV[i + 1], last + 1 "
+	" if unmarked[key] then "
+	"  redis.call('HSET', KEYS[1], 'table:' .. key, ARGV[i + 2]) end "
+	" at, i, unmarked[key] = ARGV[i + 1], last + 1, nil "
 	"end "
-	"redis.call('HSET', KEYS[1], 'at', ARGV[3]) return 1";
+	"redis.call('HSET', KEYS[1], 'at', ARGV[3]) return {}";
 
 struct redis_stream {
 	char *key;
 	uint64_t base;
+	uint32_t table_id; /* of the first table that writes to it */
 };
 
 struct standing {
@@ -97,6 +139,7 @@ struct apply_handle {
 	struct standing at;
 	struct redis_stream *streams;
 	size_t n_streams, streams_cap;
+	int64_t watched_ms; /* when all streams were last checked; 0: never */
 };
 
 /* Exactly n numbers, with `between` between them. */
@@ -130,16 +173,17 @@ static uint64_t sequence_of(struct event_place p)
 }
 
 /* -- streams --------------------------------------------------------------- */
-static int store_base(struct apply_handle *h, const char *key, uint64_t base,
-		      struct err *e)
+/* Sets the field of the hash that has this prefix before the stream's key. */
+static int store_field(struct apply_handle *h, const char *prefix,
+		       const char *key, uint64_t number, struct err *e)
 {
 	struct value_buf field = {0};
 	struct redis_words w = {0};
 
-	value_buf_put(&field, "base:", strlen("base:"));
+	value_buf_put(&field, prefix, strlen(prefix));
 	value_buf_put(&field, key, strlen(key));
 	redis_words_add(&w, value_buf_view(&field));
-	redis_words_number(&w, base);
+	redis_words_number(&w, number);
 	const int rc = redis_link_ask(
 		&h->link, (const char *[]){"HSET", h->hash, NULL}, &w, e);
 	value_buf_free(&field);
@@ -175,7 +219,15 @@ static int find_base(struct apply_handle *h, const char *key, uint64_t *base,
 	    (last[0] == *base + ours.index && last[1] <= sequence_of(ours)))
 		return 0;
 	*base = last[0] + 1 - ours.index;
-	return store_base(h, key, *base, e);
+	return store_field(h, "base:", key, *base, e);
+}
+
+static uint32_t table_of_stream(const struct apply_handle *h, const char *key)
+{
+	for (size_t i = 0; i < h->setup.n_tables; i++)
+		if (strcmp(event_topic(h->maker, i), key) == 0)
+			return h->setup.tables[i].table->id;
+	return 0;
 }
 
 static int find_stream(struct apply_handle *h, const char *key, size_t *nth,
@@ -191,9 +243,77 @@ static int find_stream(struct apply_handle *h, const char *key, size_t *nth,
 		return rc;
 	h->streams = mem_room(h->streams, h->n_streams, &h->streams_cap,
 			      sizeof *h->streams);
-	h->streams[h->n_streams++] =
-		(struct redis_stream){mem_strdup(key), base};
+	h->streams[h->n_streams++] = (struct redis_stream){
+		mem_strdup(key), base, table_of_stream(h, key)};
 	return 0;
+}
+
+/* -- streams that are gone ------------------------------------------------- */
+struct lost_stream {
+	uint64_t place, table_id;
+};
+
+/* False: the script that has just answered found no such stream among its n. */
+static bool read_lost(struct apply_handle *h, size_t n, struct lost_stream *out)
+{
+	return resp_decode_number(redis_link_next(&h->link), &out->place) &&
+	       resp_decode_number(redis_link_next(&h->link), &out->table_id) &&
+	       out->place < n;
+}
+
+static int report_lost(struct apply_handle *h, const char *key,
+		       uint64_t table_id, struct err *e)
+{
+	char text[NOTICE_BYTES];
+
+	(void)snprintf(
+		text, sizeof text,
+		"earlier entries are gone, because stream %.80s was evicted or deleted; "
+		"send the rows again with an incremental snapshot",
+		key);
+	const int rc = event_report_lost_topic(
+		h->maker, &(struct event_lost_topic){key, table_id, text}, e);
+
+	return rc ? rc : store_field(h, "table:", key, 0, e);
+}
+
+/* Checks the streams of the tables from this place on. */
+static int ask_for_lost(struct apply_handle *h, size_t first, struct err *e)
+{
+	struct redis_words w = {0};
+
+	redis_words_number(&w, 1 + h->setup.n_tables - first);
+	redis_words_text(&w, h->hash);
+	for (size_t i = first; i < h->setup.n_tables; i++)
+		redis_words_text(&w, event_topic(h->maker, i));
+	const int rc = redis_link_ask(
+		&h->link, (const char *[]){"EVAL", lost_script, NULL}, &w, e);
+
+	value_buf_free(&w.buf);
+	return rc;
+}
+
+/* A missing permission is reported by the write that needs it. */
+static int watch_streams(struct apply_handle *h, struct err *e)
+{
+	const size_t n = h->setup.n_tables;
+	struct err why = {0};
+	int rc = 0;
+
+	if (h->watched_ms && wait_now_ms() - h->watched_ms < WATCH_MS)
+		return 0;
+	for (size_t at = 0; rc == 0 && at < n; at++) {
+		struct lost_stream lost;
+
+		rc = ask_for_lost(h, at, &why);
+		if (rc || !read_lost(h, n - at, &lost))
+			break;
+		at += lost.place;
+		rc = report_lost(h, event_topic(h->maker, at), lost.table_id,
+				 &why);
+	}
+	h->watched_ms = wait_now_ms();
+	return rc && rc != ERR_PERMISSION ? err_copy(e, &why) : 0;
 }
 
 /* -- entries --------------------------------------------------------------- */
@@ -232,6 +352,7 @@ static int add_entry(struct apply_handle *h, const struct event_message *m,
 		return rc;
 	redis_words_number(w, nth);
 	add_standing(w, (struct standing){h->at.index, m->place});
+	redis_words_number(w, h->streams[nth].table_id);
 	redis_words_number(w, (h->keep ? 4 : 1) + 2 * n_fields);
 	if (h->keep) {
 		redis_words_text(w, "MAXLEN");
@@ -248,6 +369,21 @@ static int add_entry(struct apply_handle *h, const struct event_message *m,
 		redis_words_add(w, or_default(m->value));
 	}
 	return 0;
+}
+
+static int run_add_script(struct apply_handle *h, const struct redis_words *w,
+			  struct err *e)
+{
+	const char *const texts[] = {"EVAL", add_script, NULL};
+	struct lost_stream lost;
+	int rc;
+
+	while (!(rc = redis_link_ask(&h->link, texts, w, e)) &&
+	       read_lost(h, h->n_streams, &lost))
+		if (report_lost(h, h->streams[lost.place].key, lost.table_id,
+				e))
+			return e->code;
+	return rc;
 }
 
 /* entries may be NULL. */
@@ -267,8 +403,7 @@ static int move_to(struct apply_handle *h, struct standing to,
 		value_buf_put(&w.buf, entries->buf.data, entries->buf.len);
 		w.n += entries->n;
 	}
-	const int rc = redis_link_ask(
-		&h->link, (const char *[]){"EVAL", add_script, NULL}, &w, e);
+	const int rc = run_add_script(h, &w, e);
 	value_buf_free(&w.buf);
 	if (rc == 0)
 		h->at = to;
@@ -340,6 +475,8 @@ int redis_apply_flush(struct apply_handle *h, struct err *e)
 	if (rc)
 		return rc == ERR_BUSY ? err_set(e, ERR_CHANGED, "%s", why.text)
 				      : err_copy(e, &why);
+	if ((rc = watch_streams(h, e)))
+		return rc;
 	redis_link_info(&h->link, "connected_slaves", n_replicas);
 	if (!resp_decode_number(bytes_of_text(n_replicas), &n) || n == 0)
 		return 0;

@@ -142,6 +142,22 @@ class Targets(Notices):
         self.assert_no_notice()
 
 
+class Redis(Targets):
+    def test_redis_stream_is_evicted(self):
+        def evict():
+            bus.server.call("DEL item")
+            # Except for the first time, a consumer creates the stream again.
+            if self.n_rows > 3:
+                bus.server.call("XGROUP CREATE item readers $ MKSTREAM")
+        bus = RedisStreams(self, "redis")
+        bus.open("item")
+        self.stream(bus.options)
+        self.insert("part")
+        self.insert()
+        bus.server.call("XTRIM item MAXLEN 0")
+        self.lose_messages(evict, "stream item was evicted or deleted")
+
+
 class Kafka(Ingest, Targets, KafkaStory):
     def recreate(self, topic="item"):
         self.broker.delete_topics([topic])

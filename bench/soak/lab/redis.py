@@ -47,17 +47,17 @@ class Redis(Server):
 
     def is_ready(self) -> bool:
         try:
-            return bool(self._call("PING"))
+            return bool(self.call("PING"))
         except OSError:
             return False
 
     def read_stream(self, stream: str, after: str) -> list[tuple[str, str]]:
         """Returns the ID and first value of each entry after an ID.
         Raises OSError while the server is down."""
-        entries = self._call(f"XRANGE {stream} ({after} +")
+        entries = self.call(f"XRANGE {stream} ({after} +")
         return [(entry_id, fields[1]) for entry_id, fields in entries]
 
-    def _call(self, command: str) -> Any:
+    def call(self, command: str) -> Any:
         address = ("127.0.0.1", self.port)
         with socket.create_connection(address, REPLY_TIMEOUT_S) as connection:
             connection.sendall(f"{command}\r\n".encode())
