@@ -6,7 +6,7 @@ synod_module(synod_kafka
     batch.c broker.c capture.c check.c check_meta.c
     checkpoint.c client.c cluster.c coordinator.c creation.c feed.c group.c kafka.c
     keys.c landmark.c login.c merge.c msk.c position.c producer.c protocol.c acl.c
-    sasl.c tail.c topic.c topic_id.c tunnel.c
+    sasl.c tail.c tombstones.c topic.c topic_id.c tunnel.c
   NEEDS synod_avro synod_aws synod_connectors synod_event synod_httpclient
     synod_ingest synod_socket PkgConfig::CODECS PkgConfig::CRYPTO PkgConfig::RDKAFKA
     PkgConfig::ZLIB)

@@ -21,6 +21,7 @@
 #include "connectors/kafka/group.h"
 #include "connectors/kafka/landmark.h"
 #include "connectors/kafka/position.h"
+#include "connectors/kafka/tombstones.h"
 #include "proto/definition.pb-c.h"
 #include "proto/resend.h"
 
@@ -35,6 +36,8 @@ enum {
 	RECEIVE_MAX = 2000,
 	HELD_STEP_MS = 2,
 	PLACE_BYTES = 64,
+	/* From this cluster feature version on, a mark may have idle_ms. */
+	IDLE_LEVEL = 6,
 };
 
 struct follower {
@@ -43,9 +46,7 @@ struct follower {
 	size_t feed, mark;
 	bool is_again;     /* its rows are wanted again, as for a new target */
 	int64_t newest_ms; /* of what was read since its landmark moved; or 0 */
-	int64_t left_ms;   /* its landmark's time at the start; 0: no matter */
-	/* The topic has all tombstones since then; 0: not known yet. */
-	int64_t kept_since_ms;
+	struct kafka_tombstones tombstones;
 };
 
 struct capture_handle {
@@ -64,7 +65,7 @@ struct capture_handle {
 	struct kafka_group group;
 	struct value_buf confirmed; /* the last position that the log has */
 	bool is_published;          /* to the group */
-	int64_t started_ms, looked_ms, newest_us; /* the first since 1970 */
+	int64_t looked_ms, newest_us;
 };
 
 static void stop_feeds(struct capture_handle *h)
@@ -269,7 +270,7 @@ static int place_mark(struct capture_handle *h, struct follower *f,
 			   kafka_option_is(&h->options, "start", "earliest"));
 
 	if (is_new)
-		m->landmark_ms = f->newest_ms = 0;
+		m->landmark_ms = m->idle_ms = f->newest_ms = 0;
 	m->partitions =
 		mem_grow(m->partitions, (size_t)n * sizeof *m->partitions);
 	for (int p = m->n_partitions; p < n; p++)
@@ -399,6 +400,8 @@ static int watch_mark(struct capture_handle *h, struct follower *f,
 					 &partition);
 	if (rc == 0)
 		f->newest_ms = 0;
+	if (rc == 0 && h->setup.level >= IDLE_LEVEL)
+		kafka_tombstones_note_idle(&f->tombstones, m);
 	if (rc <= 0)
 		return 0;
 	rc = meet_stranger(h, f, partition, e);
@@ -449,8 +452,8 @@ static void find_marks(struct capture_handle *h)
 		f->is_again = m->n_partitions && m->load != load;
 		if (f->is_again || m->topic != topic)
 			m->n_partitions = 0;
-		f->left_ms = m->n_partitions ? m->landmark_ms : 0;
-		f->kept_since_ms = 0;
+		kafka_tombstones_start(&f->tombstones, &h->client,
+				       h->feeds[f->feed].name, m);
 		m->load = load;
 		m->topic = topic;
 	}
@@ -460,7 +463,6 @@ int kafka_capture_start(struct capture_handle *h, struct bytes position,
 			struct err *e)
 {
 	stop_feeds(h);
-	h->started_ms = connector_wall_us() / 1000;
 	h->queue = rd_kafka_queue_new(h->client.rk);
 	kafka_capture_confirm(h, position, e);
 	int rc = kafka_position_read(&h->position, position, e);
@@ -528,39 +530,24 @@ static int tell(struct capture_handle *h, struct follower *f,
 	return 0;
 }
 
-/* Offsets are missing in front of this record. If it has waited for our start,
- * and we were away for longer than tombstones stay, one of these may have been
- * there. Markers of transactions leave the same holes, so it is no gap. A hole
- * after a recent record is recent too, however long the topic was idle. */
+/* Offsets are missing before this record. They may only have been transaction
+ * markers, so capture goes on. */
 static int meet_hole(struct capture_handle *h, struct follower *f,
 		     const rd_kafka_message_t *m, struct err *e)
 {
 	const struct capture_callbacks *callbacks = &h->setup.callbacks;
-	const int64_t last_ms =
-		h->position.marks[f->mark].partitions[m->partition].last_ms;
-	struct kafka_topic t = {.name = h->feeds[f->feed].name};
+	const int rc = kafka_tombstones_may_be_lost(
+		&f->tombstones,
+		&h->position.marks[f->mark].partitions[m->partition], m, e);
 	struct err what = {0};
 
-	if (!f->left_ms || rd_kafka_message_timestamp(m, NULL) > h->started_ms)
-		return 0;
-	if (!f->kept_since_ms) {
-		int rc = kafka_topic_count(&h->client, &t, e);
-
-		if (rc || (rc = kafka_topic_learn(&h->client, &t, e)))
-			return rc;
-		f->kept_since_ms =
-			t.is_compacted && t.tombstone_ms < h->started_ms
-				? h->started_ms - t.tombstone_ms
-				: 1;
-	}
-	if (f->left_ms >= f->kept_since_ms || last_ms >= f->kept_since_ms)
-		return 0;
-	f->left_ms = 0;
+	if (rc <= 0)
+		return rc;
 	err_set(&what, ERR_GAP,
 		"topic %s was not read for longer than its delete.retention.ms, "
 		"so tombstones may be lost and deleted rows may remain in the target; "
 		"to be safe, remove the table from its sync, empty the target table, and add it again",
-		t.name);
+		h->feeds[f->feed].name);
 	if (callbacks->event)
 		callbacks->event(callbacks->ctx, "messages_lost", &what);
 	capture_report_loss(
@@ -590,6 +577,8 @@ static int take(struct capture_handle *h, const rd_kafka_message_t *m,
 			int rc = meet_stranger(h, f, m->partition, e);
 			return rc ? rc : look_at_feed(h, f->feed, e);
 		}
+		if (!is_end && at->digest && m->offset == at->last)
+			at->last_ms = rd_kafka_message_timestamp(m, NULL);
 		if (m->offset < at->next)
 			continue;
 		const bool is_hole = !is_end && m->offset > at->next;

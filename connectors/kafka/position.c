@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-enum { VERSION = 1 };
+enum { VERSION_FIRST = 1, VERSION_IDLE = 2 };
 
 size_t kafka_position_mark(struct kafka_position *p, uint32_t table_id)
 {
@@ -19,7 +19,8 @@ static int64_t read_number(struct value_reader *r)
 	return (int64_t)(value_read_varint(r) & INT64_MAX);
 }
 
-static bool read_mark(struct kafka_position *p, struct value_reader *r)
+static bool read_mark(struct kafka_position *p, struct value_reader *r,
+		      uint64_t version)
 {
 	size_t at = kafka_position_mark(p, (uint32_t)value_read_varint(r));
 	struct kafka_mark *m = &p->marks[at];
@@ -27,6 +28,7 @@ static bool read_mark(struct kafka_position *p, struct value_reader *r)
 	m->load = (uint32_t)value_read_varint(r);
 	m->topic = (uint32_t)value_read_varint(r);
 	m->landmark_ms = read_number(r);
+	m->idle_ms = version == VERSION_IDLE ? read_number(r) : 0;
 	uint64_t n = value_read_varint(r);
 	if (r->is_bad || m->partitions || n > (uint64_t)(r->end - r->at))
 		return false;
@@ -47,10 +49,11 @@ int kafka_position_read(struct kafka_position *p, struct bytes bytes,
 	if (!bytes.len)
 		return 0;
 	struct value_reader r = value_reader(bytes);
-	bool is_good = value_read_varint(&r) == VERSION;
+	const uint64_t version = value_read_varint(&r);
+	bool is_good = version == VERSION_FIRST || version == VERSION_IDLE;
 
 	while (is_good && r.at < r.end)
-		is_good = read_mark(p, &r);
+		is_good = read_mark(p, &r, version);
 	return is_good ? 0
 		       : err_set(e, ERR_FORMAT,
 				 "the stored Kafka offsets cannot be read, probably because a newer Synod release wrote them; "
@@ -59,7 +62,11 @@ int kafka_position_read(struct kafka_position *p, struct bytes bytes,
 
 void kafka_position_write(const struct kafka_position *p, struct value_buf *out)
 {
-	value_buf_varint(out, VERSION);
+	bool has_idle = false;
+
+	for (size_t i = 0; i < p->n; i++)
+		has_idle |= p->marks[i].idle_ms != 0;
+	value_buf_varint(out, has_idle ? VERSION_IDLE : VERSION_FIRST);
 	for (size_t i = 0; i < p->n; i++) {
 		const struct kafka_mark *m = &p->marks[i];
 
@@ -67,6 +74,8 @@ void kafka_position_write(const struct kafka_position *p, struct value_buf *out)
 		value_buf_varint(out, m->load);
 		value_buf_varint(out, m->topic);
 		value_buf_varint(out, (uint64_t)m->landmark_ms);
+		if (has_idle)
+			value_buf_varint(out, (uint64_t)m->idle_ms);
 		value_buf_varint(out, (uint64_t)m->n_partitions);
 		for (int k = 0; k < m->n_partitions; k++) {
 			const struct kafka_partition *at = &m->partitions[k];

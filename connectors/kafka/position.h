@@ -5,6 +5,9 @@
  *   of the landmark, number of partitions, and of each the four numbers of
  *   kafka_partition; all as varints
  *
+ * Version 2 has idle_ms after the time of the landmark. It is written only if
+ * some table has one, which needs cluster feature version 6.
+ *
  * Pure; any thread. */
 #ifndef CONNECTORS_KAFKA_POSITION_H
 #define CONNECTORS_KAFKA_POSITION_H
@@ -17,12 +20,15 @@ struct kafka_partition {
 	/* The last record that was read; a digest of 0: none. */
 	int64_t last;
 	uint32_t digest;
-	int64_t last_ms; /* its timestamp, which is not stored; or 0 */
+	int64_t last_ms; /* its timestamp; 0 until it is read again */
 };
 
 struct kafka_mark {
 	uint32_t table_id, load, topic;
 	int64_t landmark_ms; /* 0: there is none yet */
+	/* A time at which all its records had been read (tombstones.h); or 0.
+	 */
+	int64_t idle_ms;
 	int n_partitions;
 	struct kafka_partition *partitions; /* on the heap */
 };

@@ -5,6 +5,7 @@
 #include "connectors/kafka/client.h"
 #include "connectors/kafka/position.h"
 #include "connectors/kafka/topic.h"
+#include "proto/level.h"
 #include "tests/e2e/acts.h"
 #include "tests/e2e/kafka_peer.h"
 #include "tests/e2e/kafka_rig.h"
@@ -165,10 +166,12 @@ static struct {
 	struct capture_handle *h;
 	struct value_buf position;
 	int n_losses; /* that were told as events */
+	int n_notices;
 } the;
 
 /* n records, and the marker of their transaction. A time of 0 is now. */
-static void write_records(int n, int64_t time_ms)
+static void end_records(int n, int64_t time_ms,
+			rd_kafka_error_t *(*end)(rd_kafka_t *, int))
 {
 	static char value[] = "{\"id\":1,\"note\":\"a\"}";
 	rd_kafka_t *rk = kafka_peer_client("transactional.id", "anew");
@@ -182,8 +185,14 @@ static void write_records(int n, int64_t time_ms)
 					    RD_KAFKA_VTYPE_KEY, "1", (size_t)1,
 					    RD_KAFKA_VTYPE_VALUE, value,
 					    strlen(value), RD_KAFKA_VTYPE_END));
-	assert_null(rd_kafka_commit_transaction(rk, -1));
+	assert_ok(rd_kafka_flush(rk, STAGE_WAIT_MS));
+	assert_null(end(rk, -1));
 	rd_kafka_destroy(rk);
+}
+
+static void write_records(int n, int64_t time_ms)
+{
+	end_records(n, time_ms, rd_kafka_commit_transaction);
 }
 
 static void make_anew(void)
@@ -195,6 +204,11 @@ static void make_anew(void)
 static void note_event(void *ctx, const char *type, const struct err *what)
 {
 	the.n_losses += strcmp(type, "messages_lost") == 0;
+}
+
+static void note_notice(void *ctx, uint32_t table_id, const char *text)
+{
+	the.n_notices += strstr(text, "deleted rows may remain") != NULL;
 }
 
 static void choose_topic(const char *topic)
@@ -213,7 +227,10 @@ static int start_reading(const char *lost)
 	const struct capture_setup setup = {.target = the.rig.setup.target,
 					    .tables = &the.table,
 					    .n_tables = 1,
-					    .callbacks.event = note_event};
+					    .level = LEVEL_NOW,
+					    .callbacks.event = note_event,
+					    .callbacks.report_loss =
+						    note_notice};
 
 	kafka_capture_close(the.h);
 	kafka_rig_set(&the.rig, "lost", lost);
@@ -300,9 +317,7 @@ void test_topic_that_was_made_anew_is_noticed(void **state)
 	value_buf_free(&the.position);
 }
 
-/* Of a reader that is away while a compacted topic gets a hole. A marker makes
- * that at once, where the cleaner would take a minute. */
-static int losses_of(const char *topic, const char *retention_ms)
+static void choose_compacted_topic(const char *topic, const char *retention_ms)
 {
 	const struct kafka_setting settings[] = {
 		{"cleanup.policy", "compact"},
@@ -316,6 +331,13 @@ static int losses_of(const char *topic, const char *retention_ms)
 	assert_ok(kafka_topic_provide(&c, &(struct kafka_topic){.name = topic},
 				      settings, NULL));
 	kafka_client_close(&c);
+}
+
+/* Of a reader that is away while a compacted topic gets a hole. A marker makes
+ * that at once, where the cleaner would take a minute. */
+static int losses_of(const char *topic, const char *retention_ms)
+{
+	choose_compacted_topic(topic, retention_ms);
 	write_records(1, 0);
 	write_records(1, 0);
 	assert_ok(start_reading("stop"));
@@ -328,6 +350,7 @@ static int losses_of(const char *topic, const char *retention_ms)
 	assert_int_equal(read_rows(3), 3);
 	kafka_capture_close(the.h);
 	value_buf_free(&the.position);
+	assert_int_equal(the.n_notices, the.n_losses);
 	return the.n_losses;
 }
 
@@ -335,6 +358,27 @@ void test_tombstones_that_may_have_gone_are_told(void **state)
 {
 	assert_int_equal(losses_of("brief", "1"), 1);
 	assert_int_equal(losses_of("lasting", "86400000"), 0);
+}
+
+/* The last record is older than a tombstone can be, but the reader was away
+ * only for a moment. */
+void test_restart_on_an_idle_topic_loses_no_tombstones(void **state)
+{
+	enum { TWO_DAYS_MS = 2 * 24 * 3600 * 1000 };
+
+	choose_compacted_topic("idle", "86400000");
+	write_records(1, connector_wall_us() / 1000 - TWO_DAYS_MS);
+	assert_ok(start_reading("stop"));
+	assert_int_equal(read_rows(1), 1);
+
+	end_records(1, 0, rd_kafka_abort_transaction);
+	write_records(1, 0);
+	assert_ok(start_reading("stop"));
+	assert_int_equal(read_rows(1), 1);
+
+	assert_int_equal(the.n_notices, 0);
+	kafka_capture_close(the.h);
+	value_buf_free(&the.position);
 }
 
 /* -- a copy through Kafka -------------------------------------------------- */

@@ -403,6 +403,8 @@ int main(void)
 		cmocka_unit_test(test_deleted_checkpoint_repeats_nothing),
 		cmocka_unit_test(test_topic_that_was_made_anew_is_noticed),
 		cmocka_unit_test(test_tombstones_that_may_have_gone_are_told),
+		cmocka_unit_test(
+			test_restart_on_an_idle_topic_loses_no_tombstones),
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));

@@ -142,6 +142,27 @@ static void test_position_is_read_whole_or_not_at_all(void **state)
 	kafka_position_clear(&p);
 }
 
+static void test_position_has_version_2_only_with_an_idle_time(void **state)
+{
+	static const uint8_t idle[] = {2, 7, 0, 9, 3, 42, 1, 5, 4, 4, 8};
+	struct kafka_position p = {0};
+	struct value_buf again = {0};
+
+	assert_int_equal(kafka_position_read(
+				 &p, (struct bytes){idle, sizeof idle}, NULL),
+			 0);
+	assert_int_equal(p.marks[0].idle_ms, 42);
+	kafka_position_write(&p, &again);
+	assert_int_equal(again.len, sizeof idle);
+	assert_memory_equal(again.data, idle, sizeof idle);
+	p.marks[0].idle_ms = 0;
+	again.len = 0;
+	kafka_position_write(&p, &again);
+	assert_int_equal(again.data[0], 1);
+	value_buf_free(&again);
+	kafka_position_clear(&p);
+}
+
 static void push(struct partition_merge *m, int partition, int64_t offset,
 		 const char *id)
 {
@@ -233,6 +254,8 @@ int main(void)
 		cmocka_unit_test(test_key_is_ours_with_other_values_only),
 		cmocka_unit_test(test_checkpoint_is_read_whole_or_not_at_all),
 		cmocka_unit_test(test_position_is_read_whole_or_not_at_all),
+		cmocka_unit_test(
+			test_position_has_version_2_only_with_an_idle_time),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
