@@ -14,6 +14,7 @@
 #include "connectors/common/ingest/ingest.h"
 #include "connectors/mqtt/mqtt.h"
 #include "connectors/mqtt/retained.h"
+#include "proto/level.h"
 
 enum {
 	/* From this cluster level on the position lists the subscriptions. */
@@ -23,6 +24,9 @@ enum {
 	POLL_MESSAGES = 4096,
 	KEEP_ALIVE_S = 60,
 	PING_MS = 2000,
+	/* The longest poll without a session, as messages are lost meanwhile.
+	 */
+	NOTICE_MS = 1,
 	PLACE_BYTES = 32
 };
 
@@ -39,6 +43,9 @@ struct capture_handle {
 	int64_t sent_ms, asked_ms; /* of a ping that has no answer yet; or 0 */
 	int64_t newest_us;
 
+	/* The session is lost. No new one is opened until the log has the
+	 * notice of that. */
+	bool is_session_lost, is_notice_logged;
 	uint64_t n_told;
 	/* A ring of those that wait for the log. */
 	struct {
@@ -108,6 +115,21 @@ static void subscribe(struct capture_handle *h, bool is_older)
 					   s->former[i]);
 }
 
+/* The only evidence of a lost session is that the broker has none, and
+ * connecting has just created one. So that is deleted again until the log has
+ * the next position, which the task sends only after the notice. */
+static int await_notice(struct capture_handle *h, struct err *e)
+{
+	packet_end_session(&h->visit.out);
+	const int rc = visit_send(&h->visit, e);
+
+	visit_close(&h->visit);
+	h->is_session_lost = true;
+	h->is_notice_logged = false;
+	h->n_told++;
+	return rc;
+}
+
 static int resume(struct capture_handle *h, struct bytes position,
 		  struct err *e)
 {
@@ -127,6 +149,9 @@ static int resume(struct capture_handle *h, struct bytes position,
 			e, ERR_FORMAT,
 			"the stored MQTT position cannot be read, probably because a newer Synod release wrote it; "
 			"upgrade Synod on the node that runs this task (synodctl node list -o wide shows the versions)");
+	if (position.len && !has_session &&
+	    h->setup.level >= LEVEL_COMPLETE_LOG)
+		return await_notice(h, e);
 	subscribe(h, h->setup.level < SUBSCRIPTIONS_LEVEL ||
 			     (position.len && !stored.len && has_session));
 	return visit_send(&h->visit, e);
@@ -151,9 +176,7 @@ static void tell_loss(const struct capture_handle *h)
 		"publish them again if you need them, and make the broker persist sessions");
 }
 
-/* A new connection, on which all comes again that was not acknowledged. */
-int mqtt_capture_start(struct capture_handle *h, struct bytes position,
-		       struct err *e)
+static int open_session(struct capture_handle *h, struct err *e)
 {
 	char client[MQTT_CLIENT_BYTES];
 	const struct packet_login login = {.client = client,
@@ -161,6 +184,20 @@ int mqtt_capture_start(struct capture_handle *h, struct bytes position,
 					   .n_unanswered_max = UNANSWERED_MAX,
 					   .keeps_session = true};
 
+	mqtt_client(&h->setup.target, h->setup.task_id, client);
+	if (visit_open(&h->visit, &h->setup.target, login, &h->bell, e))
+		return e->code;
+	h->is_session_lost = false;
+	h->n_unanswered = 0;
+	h->asked_ms = 0;
+	h->sent_ms = wait_now_ms();
+	return 0;
+}
+
+/* A new connection, on which all comes again that was not acknowledged. */
+int mqtt_capture_start(struct capture_handle *h, struct bytes position,
+		       struct err *e)
+{
 	visit_close(&h->visit);
 	retained_close(&h->retained);
 	if (h->setup.n_paused)
@@ -168,15 +205,11 @@ int mqtt_capture_start(struct capture_handle *h, struct bytes position,
 			e, ERR_BUSY,
 			"a table is paused, so all messages queue at the broker, up to its queue limit; "
 			"resume it (synodctl sync resume) before that limit is reached");
-	mqtt_client(&h->setup.target, h->setup.task_id, client);
-	if (visit_open(&h->visit, &h->setup.target, login, &h->bell, e))
+	if (open_session(h, e))
 		return e->code;
 	if (position.len && !h->visit.welcome.has_session)
 		tell_loss(h);
 	h->n_told = number_of(position);
-	h->n_unanswered = 0;
-	h->asked_ms = 0;
-	h->sent_ms = wait_now_ms();
 	return resume(h, position, e);
 }
 
@@ -295,20 +328,42 @@ static int read_session(struct capture_handle *h, size_t bytes_max, int wait_ms,
 	return rc;
 }
 
+static int replace_session(struct capture_handle *h, int wait_ms, struct err *e)
+{
+	if (!h->is_notice_logged)
+		return wait_for_socket(
+			&(struct pollfd){.fd = -1}, &h->bell,
+			wait_ms < NOTICE_MS ? wait_ms : NOTICE_MS, e);
+	if (open_session(h, e))
+		return e->code;
+	subscribe(h, false);
+	return visit_send(&h->visit, e);
+}
+
+static int read_messages(struct capture_handle *h, size_t bytes_max,
+			 int wait_ms, struct change_writer *w, struct err *e)
+{
+	if (h->is_session_lost)
+		return replace_session(h, wait_ms, e);
+	const int rc = is_load_due(h)
+			       ? read_retained(h, bytes_max, wait_ms, w, e)
+			       : read_session(h, bytes_max, wait_ms, w, e);
+
+	return rc < 0 ? rc : keep_alive(h, e);
+}
+
 int mqtt_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 		      struct change_writer *w, struct value_buf *position,
 		      struct err *e)
 {
-	const int rc = is_load_due(h)
-			       ? read_retained(h, bytes_max, wait_ms, w, e)
-			       : read_session(h, bytes_max, wait_ms, w, e);
+	const int rc = read_messages(h, bytes_max, wait_ms, w, e);
 
 	if (w->is_open)
 		change_end(w);
 	value_buf_varint(position, h->n_told);
 	if (h->setup.level >= SUBSCRIPTIONS_LEVEL)
 		subscriptions_write(&h->subscriptions, position);
-	return rc < 0 ? rc : keep_alive(h, e);
+	return rc < 0 ? rc : 0;
 }
 
 int mqtt_capture_confirm(struct capture_handle *h, struct bytes position,
@@ -316,6 +371,7 @@ int mqtt_capture_confirm(struct capture_handle *h, struct bytes position,
 {
 	const uint64_t number = number_of(position);
 
+	h->is_notice_logged = number >= h->n_told;
 	while (h->n_unanswered && h->unanswered[h->first].number <= number) {
 		packet_acknowledge(&h->visit.out, h->unanswered[h->first].id);
 		h->first = (h->first + 1) % UNANSWERED_MAX;

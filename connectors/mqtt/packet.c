@@ -281,6 +281,17 @@ void packet_unsubscribe(struct value_buf *out, uint16_t id, const char *filter)
 	put_text(out, bytes_of_text(filter));
 }
 
+void packet_end_session(struct value_buf *out)
+{
+	enum { NORMAL = 0, PROPERTY_BYTES = 5 };
+
+	put_head(out, PACKET_DISCONNECT, 0, 2 + PROPERTY_BYTES);
+	put_number(out, NORMAL, 1);
+	put_number(out, PROPERTY_BYTES, 1);
+	put_number(out, SESSION_EXPIRY, 1);
+	put_number(out, 0, 4);
+}
+
 void packet_empty(struct value_buf *out, enum packet_type type)
 {
 	put_head(out, type, 0, 0);

@@ -76,6 +76,8 @@ void packet_acknowledge(struct value_buf *out, uint16_t id);
 void packet_subscribe(struct value_buf *out, uint16_t id,
 		      const struct packet_filter *filter);
 void packet_unsubscribe(struct value_buf *out, uint16_t id, const char *filter);
+/* A DISCONNECT after which the broker deletes the session. */
+void packet_end_session(struct value_buf *out);
 void packet_empty(struct value_buf *out, enum packet_type type);
 
 #endif

@@ -26,7 +26,7 @@ function(e2e_ordeal noun)
     LABELS "it;nightly" TIMEOUT 3600 RUN_SERIAL ON
     ENVIRONMENT "SYNOD_TEST=*ordeal*;SYNOD_KILLS=50;SYNOD_ZOMBIES=10")
 endfunction()
-e2e_ordeal(mqtt e2e_brokers)
+e2e_ordeal(mqtt e2e_brokers synod_mqtt)
 synod_test(e2e.kinesis LABELS it nightly TIMEOUT 3600
   SOURCES kinesis_test.c NEEDS e2e_ordeal)
 target_compile_definitions(test_e2e_kinesis

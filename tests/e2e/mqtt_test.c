@@ -3,7 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/mqtt/mqtt.h"
 #include "connectors/mqtt/packet.h"
+#include "proto/definition.pb-c.h"
+#include "proto/level.h"
 #include "tests/e2e/acts.h"
 #include "tests/e2e/brokers.h"
 #include "tests/e2e/ordeal.h"
@@ -319,11 +322,86 @@ static void test_plan_names_bad_topics_and_replay_sees_a_new_limit(void **state)
 	peer_close(&broker);
 }
 
+/* -- the connector alone --------------------------------------------------- */
+static void ignore_event(void *ctx, const char *type, const struct err *what)
+{
+}
+
+static void count_loss(void *n_losses, uint32_t table_id, const char *text)
+{
+	++*(int *)n_losses;
+}
+
+/* Runs a capture that ends before or after the log has its first position.
+ * Returns the number of losses that it has reported. */
+static int capture_once(struct value_buf *logged, bool reaches_log)
+{
+	static char host_name[] = "host", host[] = "127.0.0.1";
+	static char port_name[] = "port";
+	Synod__Definition__Connection c = SYNOD__DEFINITION__CONNECTION__INIT;
+	Synod__Definition__Option options[] = {SYNOD__DEFINITION__OPTION__INIT,
+					       SYNOD__DEFINITION__OPTION__INIT};
+	char port[TEXT_BYTES];
+	int n_losses = 0;
+	const struct capture_setup setup = {
+		.target = {.connection = &c, .cluster = "01234567"},
+		.level = LEVEL_NOW,
+		.callbacks = {.ctx = &n_losses,
+			      .event = ignore_event,
+			      .report_loss = count_loss}};
+	struct capture_handle *h = NULL;
+	struct value_buf position = {0};
+	struct change_writer w;
+	struct err e = {0};
+
+	(void)snprintf(port, sizeof port, "%u", broker.port);
+	options[0].name = host_name;
+	options[0].value = host;
+	options[1].name = port_name;
+	options[1].value = port;
+	c.options = (Synod__Definition__Option *[]){&options[0], &options[1]};
+	c.n_options = 2;
+	change_writer_init(&w);
+	if (mqtt_capture_open(&setup, &h, &e) ||
+	    mqtt_capture_start(h, value_buf_view(logged), &e) ||
+	    mqtt_capture_poll(h, SIZE_MAX, 0, &w, &position, &e))
+		fail_msg("%s", e.text);
+	if (reaches_log) {
+		value_buf_set(logged, value_buf_view(&position));
+		if (mqtt_capture_confirm(h, value_buf_view(logged), &e) ||
+		    mqtt_capture_poll(h, SIZE_MAX, 0, &w, &position, &e))
+			fail_msg("%s", e.text);
+	}
+	mqtt_capture_close(h);
+	change_writer_free(&w);
+	value_buf_free(&position);
+	return n_losses;
+}
+
+static void test_lost_session_is_found_until_the_log_has_it(void **state)
+{
+	struct value_buf logged = {0};
+
+	start_broker();
+	assert_int_equal(capture_once(&logged, true), 0);
+	assert_int_equal(capture_once(&logged, false), 0);
+
+	peer_restart(&broker);
+
+	assert_int_equal(capture_once(&logged, false), 1);
+	assert_int_equal(capture_once(&logged, true), 1);
+	assert_int_equal(capture_once(&logged, true), 0);
+	value_buf_free(&logged);
+	peer_close(&broker);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_the_ordeal_loses_nothing),
 		cmocka_unit_test(test_readings_wait_while_no_node_runs),
+		cmocka_unit_test(
+			test_lost_session_is_found_until_the_log_has_it),
 		cmocka_unit_test(
 			test_retained_messages_are_loaded_whole_and_once),
 		cmocka_unit_test(

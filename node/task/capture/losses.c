@@ -1,8 +1,8 @@
 /* Turns the losses that a source reports into notices
  * (cluster/core/alerts/loss.h). No batch is sent while one is missing from the
  * state. The position therefore stays before the loss, and a task that ends
- * meanwhile finds it again. MQTT is an exception: the broker has a new session
- * by then, so the next start cannot detect the loss. */
+ * meanwhile finds it again, provided that its connector has left the evidence
+ * in the source. */
 #include <stdio.h>
 
 #include "cluster/core/alerts/loss.h"
