@@ -180,6 +180,23 @@ class Overwrites(Story):
         rows = self.cluster.ctl("reconcile", "journal", str(entry["id"]))
         self.assertRegex(json.dumps(rows["result"]), r"\bown\b.*\bearly\b")
 
+    def test_write_before_the_backfill_of_a_new_field(self):
+        text = self.text("between: [src, api]")
+        self.db.sql("DELETE FROM person")
+        self.api.add("d", None)
+        self.cluster.apply(text.replace("api: people,", "api: people, except: [name],"))
+        self.wait_equal(lambda: self.db.value("SELECT count(*) FROM person"), "4")
+        self.cluster.ctl("sync", "wait", "s")
+        self.api.full_listings_left = 0
+        self.cluster.apply(text, wait=False)
+        wait_until(lambda: self.api.full_listings_left < 0, "the backfill to fail")
+        self.db.sql("UPDATE person SET name = 'early' WHERE id IN ('a', 'd')")
+        self.wait_equal(self.api.names, {**REAL, "a": "early", "d": "early"})
+        self.api.full_listings_left = math.inf
+        self.wait_equal(lambda: self.db.value("SELECT name FROM person WHERE id = 'c'"), "own")
+        self.undo(1)
+        self.wait_equal(self.api.names, {**REAL, "d": "early"})
+
     def test_faults_and_a_restart(self):
         for i in range(40):
             self.api.add(f"p{i}", f"real {i}")

@@ -70,6 +70,14 @@ void overwrite_suspect(struct apply *a, const struct apply_rejects *rejects);
  * echo, this writes an empty transaction to cause another. */
 int overwrite_repeat_echo(struct apply *a, struct err *e);
 
+/* -- overwrite_backfill.c -------------------------------------------------- */
+/* These are for an API, which offers records to the repair journal instead of
+ * being read (apply.poll). May the row replace a value that a backfill has yet
+ * to read? Does the offer show that it does? */
+bool overwrite_may_replace_unread(struct apply *a, const struct apply_row *row);
+bool overwrite_replaces_unread(struct apply *a, const struct apply_row *row,
+			       struct bytes offer);
+
 /* -- overwrite_read.c ------------------------------------------------------ */
 /* Closes the readers of overwrite_step() if it has not needed them lately. */
 void overwrite_close_idle_readers(struct apply *a);

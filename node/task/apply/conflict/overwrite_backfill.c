@@ -4,6 +4,7 @@
  * if the task reports the row before a change or the backfill overwrites it. */
 #include "base/digest.h"
 #include "cluster/core/ledger/backfill/backfill.h"
+#include "node/task/apply/conflict/conflict.h"
 #include "node/task/apply/conflict/overwrite.h"
 #include "proto/definition.pb-c.h"
 
@@ -68,6 +69,19 @@ static bool writes_backfilled(struct apply *a, const struct apply_row *row,
 			  backfill_is_own_value(&there[field], &initial));
 }
 
+static bool writes_any_backfilled(struct apply *a, const struct apply_row *row,
+				  const struct value *there)
+{
+	const Synod__Definition__Table *t = row->table->table;
+
+	for (size_t i = 0; i < t->n_sides; i++)
+		for (size_t j = 0; j < t->sides[i]->n_altered; j++)
+			if (writes_backfilled(a, row, t->sides[i]->altered[j],
+					      there))
+				return true;
+	return false;
+}
+
 bool overwrite_meets_backfill(struct apply *a, const struct apply_row *row,
 			      struct bytes existing)
 {
@@ -83,12 +97,7 @@ bool overwrite_meets_backfill(struct apply *a, const struct apply_row *row,
 				   t->n_fields + found.n_values, sizeof *there);
 		(void)change_values(&found, there);
 	}
-	for (size_t i = 0; i < t->n_sides; i++)
-		for (size_t j = 0; j < t->sides[i]->n_altered; j++)
-			if (writes_backfilled(a, row, t->sides[i]->altered[j],
-					      there))
-				return true;
-	return false;
+	return writes_any_backfilled(a, row, there);
 }
 
 bool overwrite_has_backfill(struct apply *a)
@@ -98,6 +107,49 @@ bool overwrite_has_backfill(struct apply *a)
 					     (struct bytes){0}))
 			return true;
 	return false;
+}
+
+/* -- APIs ------------------------------------------------------------------ */
+/* The ledger journals what a backfill or a repair replaces. */
+bool overwrite_may_replace_unread(struct apply *a, const struct apply_row *row)
+{
+	return (row->change.op == CHANGE_PUT ||
+		row->change.op == CHANGE_PATCH) &&
+	       !overwrite_is_backfill(row) &&
+	       (row->kind || !row->is_authority) &&
+	       overwrite_meets_backfill(a, row, (struct bytes){0});
+}
+
+/* Returns the change's old values, which are absent where it has none. */
+static struct value *old_values_of(struct apply *a, const struct change *c,
+				   size_t n_fields)
+{
+	struct value *old = arena_zero(&a->group.arena, n_fields + c->n_values,
+				       sizeof *old);
+
+	if (c->has_before)
+		(void)change_before(c, old);
+	return old;
+}
+
+bool overwrite_replaces_unread(struct apply *a, const struct apply_row *row,
+			       struct bytes offer)
+{
+	const size_t n = row->table->table->n_fields;
+	struct change offered;
+
+	if (change_decode(offer, &offered))
+		return true;
+	struct value *there = old_values_of(a, &offered, n);
+	const struct value *seen = old_values_of(a, &row->change, n);
+
+	/* A value that stays, or that the row's writer has seen, is not lost.
+	 */
+	for (size_t i = 0; i < n && i < row->change.n_values; i++)
+		if (!value_is_told(&there[i]) ||
+		    value_equal(&there[i], &seen[i]))
+			there[i] = row->values[i];
+	return writes_any_backfilled(a, row, there);
 }
 
 /* -- which columns --------------------------------------------------------- */

@@ -738,8 +738,11 @@ static struct journal_action action_of(const struct kv *kv,
 	struct verification_table v;
 
 	verification_table_read(kv, copy.table_id, &v);
-	/* Its revision has outdated the table's verification. */
-	if (row->kind == TXN_BACKFILL)
+	/* A backfill's revision has outdated the table's verification. An API's
+	 * record is also wanted if a backfill has yet to read it. */
+	if (row->kind == TXN_BACKFILL ||
+	    (row->table->is_two_way && row->wants_replaced &&
+	     !recorder_covers(a, row)))
 		return (struct journal_action){v.stale_index, REPAIR_CAUSE_LOAD,
 					       is_planned(kv, v.stale_index)};
 	if (row->table->is_two_way

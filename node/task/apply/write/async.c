@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "connectors/interface/connector.h"
+#include "node/task/apply/conflict/conflict.h"
 #include "node/task/apply/journal/recorder.h"
 #include "node/task/apply/target/target.h"
 #include "node/task/apply/write/internal.h"
@@ -58,6 +59,32 @@ static bool is_journaling(struct apply *a)
 	return rc != 0;
 }
 
+/* Was the record offered only because of a backfill, and has no value that the
+ * backfill needs? During its own load, an API offers records unasked. */
+static bool is_needless(struct apply *a, const struct apply_reject *offer)
+{
+	const struct apply_row *row = &a->sent[offer->row];
+	uint64_t index = 0;
+
+	return row->wants_replaced && !recorder_covers(a, row) &&
+	       !overwrite_replaces_unread(a, row,
+					  value_buf_view(&offer->existing)) &&
+	       task_has_loaded(a->spec, a->ports, apply_connection(a),
+			       row->change.table_id, &index);
+}
+
+static void drop_needless_offers(struct apply *a, struct apply_rejects *offers)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < offers->n; i++)
+		if (is_needless(a, &offers->list[i]))
+			value_buf_free(&offers->list[i].existing);
+		else
+			offers->list[n++] = offers->list[i];
+	offers->n = n;
+}
+
 /* Returns like target_write(), or 1 while the group is still being written. */
 static int poll_connector(struct apply *a, struct apply_rejects *rejects,
 			  struct err *e)
@@ -80,6 +107,7 @@ static int poll_connector(struct apply *a, struct apply_rejects *rejects,
 		else
 			stall_note_wait(&a->stall, apply_now(a));
 		target_narrow_cleared(a, rejects);
+		drop_needless_offers(a, rejects);
 		rc = recorder_take(a, rejects, e);
 		apply_rejects_clear(rejects);
 		return rc ? rc : 1;

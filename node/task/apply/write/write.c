@@ -147,6 +147,9 @@ static struct write_result send_attempt(struct apply *a, struct err *e)
 
 	if (rc)
 		return rc < 0 ? write_fails() : write_waits(0);
+	for (size_t i = 0; apply_uses_adapter(a) && i < group->n; i++)
+		a->sent[i].wants_replaced |=
+			overwrite_may_replace_unread(a, &a->sent[i]);
 	if (!notice_commit(a))
 		return write_waits(APPLY_WAIT_US);
 	/* A write can commit and still fail, so the monitor hears of it
