@@ -409,7 +409,10 @@ static bool emit_overwritten(struct adapter *c, struct readback *b)
 /* The response to a create had neither the record nor its version. A value that
  * differs from the sent one is then either the API's default or somebody's
  * edit. It is captured as the older version of a conflict, so that the journal
- * has it before it is overwritten. */
+ * has it before it is overwritten. With its real time it would win, and every
+ * default would replace the inserted value on all sides. Nothing tells the two
+ * apart: the API's own rules also advance the record's time, and such an API
+ * never proves what its defaults are (learn_defaults). */
 static bool emit_possible_edit(struct adapter *c, const struct readback *b)
 {
 	const struct adapter_attempt *a = b->attempt;
