@@ -17,6 +17,8 @@ enum {
 	CAPTURE_SECOND_US = 1000000,
 	/* Descriptions of tables that are kept over transactions. */
 	CAPTURE_TABLES_MAX = 1024,
+	/* The type of the event that ends the head of a MySQL binlog file. */
+	CAPTURE_PREVIOUS_GTIDS = 35,
 };
 
 /* -- where we are ---------------------------------------------------------- */
@@ -659,17 +661,19 @@ int my_capture_take_event(struct capture_handle *h,
 
 /* Is all before this place given, and nothing behind it? A file's head does not
  * tell where we are, only where it begins. Of MySQL a place in front of a
- * transaction might be within its preamble. A server that took over begins
- * somewhere before our GTIDs: it is there when a transaction ends, or when it
- * has nothing more to send and says so. */
+ * transaction might be within its preamble. The end of a file's head is not,
+ * and an idle server's reads wait for that place. A server that took over
+ * begins somewhere before our GTIDs: it is there when a transaction ends, or
+ * when it has nothing more to send and says so. */
 static bool is_place(const struct capture_handle *h)
 {
 	enum binlog_kind kind = h->in.event.kind;
 
 	if (!h->at.file[0])
 		return kind == BINLOG_HEARTBEAT;
-	return kind != BINLOG_ROTATE && kind != BINLOG_FORMAT &&
-	       my_flavour_has_places(&h->stream.session.flavour);
+	if (!my_flavour_has_places(&h->stream.session.flavour))
+		return h->in.event.type == CAPTURE_PREVIOUS_GTIDS;
+	return kind != BINLOG_ROTATE && kind != BINLOG_FORMAT;
 }
 
 /* Of MySQL a number belongs to the text that comes next. */

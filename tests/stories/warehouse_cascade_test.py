@@ -10,7 +10,7 @@ import threading
 
 from harness import SEED, Cluster, Mariadb, Story, main, wait_until
 from harness.iceberg import Lake, in_order
-from harness.systems import Duckdb
+from harness.systems import Duckdb, Mysql
 
 BOTH = "ON DELETE CASCADE ON UPDATE CASCADE"
 SCHEMA = f"""
@@ -347,6 +347,16 @@ class Cascades(Story):
             "foreign key ticket_ibfk_1")[2], "the new key")
         self.wait()
         self.write("DELETE FROM customer WHERE id = 1")
+
+    def test_an_idle_mysql_has_begun_a_new_binlog_file(self):
+        """The check's lookups wait for the end of the binlog, where no commit follows."""
+        self.source = Mysql(self).database("shop")
+        self.source.sql(SCHEMA)
+        self.targets, self.cluster = {"mart": DuckdbTarget(self)}, Cluster(self)
+        self.cluster.apply(self.definition())
+        self.wait()
+        self.write("INSERT INTO customer VALUES (1, 'a'); INSERT INTO orders VALUES (10, 1)")
+        self.write("DELETE FROM customer; FLUSH LOCAL BINARY LOGS")
 
     def test_the_wait_names_tables_that_are_left_out(self):
         self.source.sql("CREATE TABLE visit (id int PRIMARY KEY) ENGINE = MyISAM")
