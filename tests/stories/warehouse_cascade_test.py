@@ -348,6 +348,30 @@ class Cascades(Story):
         self.wait()
         self.write("DELETE FROM customer WHERE id = 1")
 
+    def test_a_cascade_reaches_replayed_dead_letters(self):
+        def replay(n_left):
+            self.cluster.run("dlq", "replay", "--all", "--yes")
+            self.wait_equal(lambda: len(self.cluster.dead_letters()), n_left)
+
+        mart = DuckdbTarget(self)
+        self.options["quality"] = [{"name": "few", "table": "line", "check": "row.n < 7"}]
+        self.start(mart=mart)
+        self.wait()
+        self.source.sql("INSERT INTO line VALUES (10, 7), (11, 7), (12, 7);"
+                        "INSERT INTO note VALUES (10, 7, 1), (12, 7, 1);"
+                        "DELETE FROM orders WHERE id = 10;"
+                        "UPDATE orders SET id = 200 WHERE id = 11")
+        wait_until(lambda: self.assert_equal("orders") and not {
+            ("10", "1"), ("11", "1")} & set(mart.rows("line", TABLES["line"])), "the first check")
+        self.wait_equal(lambda: len(self.cluster.dead_letters()), 4)
+        replay(4)
+        self.options.clear()
+        self.cluster.apply(self.definition())
+        replay(0)
+        self.wait()
+        self.assert_equal()
+        self.assert_quiet()
+
     def test_an_idle_mysql_has_begun_a_new_binlog_file(self):
         """The check's lookups wait for the end of the binlog, where no commit follows."""
         self.source = Mysql(self).database("shop")

@@ -11,6 +11,7 @@ struct orphan_lead {
 	size_t n_matched;       /* of these, the child's rows were tested for */
 	bool is_unknown;        /* some of those parents are not known */
 	bool may_be_fired;      /* by another tie, and not only by the log */
+	bool has_replays;       /* some rows of the child were dead letters */
 	struct value_buf moves; /* the new values of parents, as tuples */
 	size_t n_moved_bytes;   /* of these, the source was asked for */
 };
@@ -41,6 +42,12 @@ void orphan_set_add_move(struct orphan_set *s, size_t tie,
 			 const struct reader_row *parent);
 void orphan_set_add_suspect(struct orphan_set *s, size_t table,
 			    struct bytes key);
+/* The target has written this row from a dead letter. An earlier search may
+ * therefore have missed it, or seen an older version. */
+void orphan_set_add_replay(struct orphan_set *s, size_t table,
+			   struct bytes key);
+bool orphan_set_has_replay(const struct orphan_set *s, size_t table,
+			   struct bytes key);
 bool orphan_set_is_active(const struct orphan_set *s, size_t tie);
 /* Passes is_at_risk and is_unknown on to all descendants. */
 void orphan_set_spread(struct orphan_set *s);
@@ -54,6 +61,8 @@ struct orphan_log {
 	struct history_page page;
 	struct value *old, *now; /* CHANGE_VALUES_MAX each */
 	bool follows_key_change; /* the next change is its second half */
+	/* The replayed rows of child tables, as pairs of table and key. */
+	struct value_buf replays;
 };
 
 void orphan_log_init(struct orphan_log *l, struct orphan_set *set,
@@ -61,5 +70,7 @@ void orphan_log_init(struct orphan_log *l, struct orphan_set *set,
 void orphan_log_clear(struct orphan_log *l);
 /* Reads one page. Returns 1 if there are more, 0, or an error. */
 int orphan_log_step(struct orphan_log *l, struct err *e);
+/* Adds l->replays to the set. The target must have passed their entries. */
+void orphan_log_add_replays(struct orphan_log *l);
 
 #endif

@@ -1,7 +1,10 @@
-/* Finds in the change log the parents whose children are suspects. */
+/* Finds in the change log the parents whose children are suspects, and the
+ * children that were replayed from dead letters. */
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/core/delivery/outcome.h"
+#include "cluster/core/ledger/ledger.h"
 #include "node/task/reconcile/drift/orphan_inner.h"
 #include "proto/codec.h"
 #include "proto/definition.pb-c.h"
@@ -29,6 +32,7 @@ void orphan_log_init(struct orphan_log *l, struct orphan_set *set,
 void orphan_log_clear(struct orphan_log *l)
 {
 	history_page_free(&l->page);
+	value_buf_free(&l->replays);
 	free(l->old);
 	free(l->now);
 	*l = (struct orphan_log){0};
@@ -234,6 +238,88 @@ static int take_logged_batch(struct orphan_log *l,
 	return rc ? err_set(e, rc, "an entry of the change log is damaged") : 0;
 }
 
+/* Retention has removed entries that may have had any change. */
+static void assume_all_changed(struct orphan_log *l)
+{
+	struct orphan_set *s = l->set;
+
+	for (size_t i = 0; i < s->graph->n; i++)
+		s->leads[i].is_unknown |=
+			!l->wants_replacements || s->leads[i].may_be_fired;
+	s->found.needed_index = l->upto;
+}
+
+/* -- replayed dead letters ------------------------------------------------- */
+static void note_replayed_row(struct orphan_log *l, const struct change *c)
+{
+	const struct task_tables *tables = l->set->context->host.tables;
+	const struct orphan_graph *g = l->set->graph;
+
+	for (size_t i = 0; i < g->n; i++) {
+		const size_t child = g->ties[i].child;
+
+		if (tables->list[child].table->id != c->table_id)
+			continue;
+		value_buf_varint(&l->replays, child);
+		value_buf_bytes(&l->replays, c->key);
+		l->set->found.tables[child].is_at_risk = true;
+		l->set->found.needed_index = l->index;
+		return;
+	}
+}
+
+static int take_logged_replay(struct orphan_log *l, struct bytes outcome,
+			      struct err *e)
+{
+	const struct history_log *log = l->set->context->ports->history;
+	struct history_bounds bounds;
+	struct outcome_reader r;
+	struct outcome_item item;
+	struct change c;
+	int rc = outcome_begin(&r, outcome);
+
+	log->bounds(log->ctx, &bounds);
+	if (l->index < bounds.first)
+		assume_all_changed(l);
+	while (rc == 0 && (rc = outcome_next(&r, &item)) > 0) {
+		rc = item.change.len ? change_decode(item.change, &c) : 0;
+		if (rc == 0 && item.change.len &&
+		    (item.mask & catalog_bit(l->target_id)))
+			note_replayed_row(l, &c);
+	}
+	return rc ? err_set(e, rc, "an entry of the change log is damaged") : 0;
+}
+
+/* A row that was rejected again is left to its next replay. A lookup would
+ * cause that replay at once, and so on forever. */
+static void add_written_replays(const struct kv *kv, void *arg)
+{
+	struct orphan_log *l = arg;
+	const struct task_tables *tables = l->set->context->host.tables;
+	struct value_reader in = value_reader(value_buf_view(&l->replays));
+
+	while (in.at != in.end) {
+		const size_t table = (size_t)value_read_varint(&in);
+		const struct ledger_place next = {
+			.connection_id = l->target_id,
+			.table_id = tables->list[table].table->id,
+			.key = value_read_bytes(&in),
+			.index = UINT64_MAX};
+
+		l->set->found.tables[table].is_at_risk = false;
+		if (ledger_parking(kv, &next) == PARKING_NONE)
+			orphan_set_add_replay(l->set, table, next.key);
+	}
+}
+
+void orphan_log_add_replays(struct orphan_log *l)
+{
+	const struct history_log *log = l->set->context->ports->history;
+
+	if (l->replays.len)
+		log->state(log->ctx, add_written_replays, l);
+}
+
 /* -- entries --------------------------------------------------------------- */
 static int take_logged_entry(struct orphan_log *l,
 			     const struct history_entry *entry, struct err *e)
@@ -247,19 +333,11 @@ static int take_logged_entry(struct orphan_log *l,
 	if (v.kind == COMMAND_BATCH &&
 	    v.batch.task_id == l->set->context->spec->id)
 		rc = take_logged_batch(l, &v.batch, e);
+	else if (v.kind == COMMAND_OTHER && !l->wants_replacements &&
+		 v.tree->body_case == SYNOD__COMMAND__COMMAND__BODY_LETTERS)
+		rc = take_logged_replay(l, entry->outcome, e);
 	command_view_clear(&v);
 	return rc;
-}
-
-/* Retention has removed entries that may have had any change. */
-static void assume_all_changed(struct orphan_log *l)
-{
-	struct orphan_set *s = l->set;
-
-	for (size_t i = 0; i < s->graph->n; i++)
-		s->leads[i].is_unknown |=
-			!l->wants_replacements || s->leads[i].may_be_fired;
-	s->found.needed_index = l->index = l->upto;
 }
 
 int orphan_log_step(struct orphan_log *l, struct err *e)
@@ -274,6 +352,7 @@ int orphan_log_step(struct orphan_log *l, struct err *e)
 
 	if (rc == ERR_NOTFOUND) {
 		assume_all_changed(l);
+		l->index = l->upto;
 		return 0;
 	}
 	for (size_t i = 0; rc == 0 && i < l->page.n; i++)

@@ -23,6 +23,7 @@ enum {
 enum search_phase {
 	SEARCH_GRAPH,
 	SEARCH_PARENTS,
+	SEARCH_REPLAYS,
 	SEARCH_SCAN,
 	SEARCH_REPLACEMENTS,
 	SEARCH_DESCENDANTS,
@@ -210,6 +211,12 @@ static int step_log(struct orphan_search *s, struct err *e)
 	return orphan_log_step(&s->log, e);
 }
 
+static int step_replays(struct orphan_search *s, struct err *e)
+{
+	orphan_log_add_replays(&s->log);
+	return 0;
+}
+
 /* The scans have seen no change that is not decided by now. */
 static void begin_replacements(struct orphan_search *s)
 {
@@ -252,7 +259,8 @@ static void enter_table(struct orphan_search *s, size_t table)
 /* Returns true if the row with s->digests is a suspect. */
 static bool match_row(struct orphan_search *s, struct bytes key)
 {
-	bool is_suspect = false;
+	bool is_suspect = s->log.replays.len &&
+			  orphan_set_has_replay(&s->set, s->table, key);
 
 	for (size_t i = 0; i < s->n_to && !is_suspect; i++)
 		is_suspect = s->digests[i] == ORPHAN_UNKNOWN_REFERENCE ||
@@ -467,6 +475,8 @@ static int end_search_phase(struct orphan_search *s, struct err *e)
 {
 	orphan_set_spread(&s->set);
 	s->phase++;
+	if (s->phase == SEARCH_REPLAYS && s->log.replays.len)
+		return BACKGROUND_PAUSED;
 	if (s->phase == SEARCH_SCAN)
 		return has_table_at_risk(s) ? BACKGROUND_PAUSED : 0;
 	if (s->phase == SEARCH_REPLACEMENTS)
@@ -482,6 +492,7 @@ static int step_search(void *ctx, int64_t *wait_us, struct err *e)
 					     struct err *) = {
 		[SEARCH_GRAPH] = step_graph,
 		[SEARCH_PARENTS] = step_log,
+		[SEARCH_REPLAYS] = step_replays,
 		[SEARCH_SCAN] = step_scan,
 		[SEARCH_REPLACEMENTS] = step_log,
 		[SEARCH_DESCENDANTS] = step_descendants,

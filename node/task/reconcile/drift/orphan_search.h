@@ -3,8 +3,10 @@
  * listing too many. A worker does the reading, and the capture's thread calls
  * everything.
  *
- *   1. It reads a range of the log for parents that were deleted or changed.
- *   2. It pauses until the caller has seen the target apply that range.
+ *   1. It reads a range of the log for parents that were deleted or changed,
+ *      and for children that were replayed from dead letters.
+ *   2. It pauses until the caller has seen the target apply that range. After
+ *      replays it pauses twice, because those that succeeded add tables.
  *   3. It scans each table below those parents on the target, once.
  *   4. It reads the log again, for rows that have replaced a deleted one.
  *   5. It follows the foreign keys through the scanned rows to all levels.

@@ -11,7 +11,13 @@ enum {
 	ORPHAN_FIRST_SLOTS = 1 << 10,
 };
 
-enum digest_role { DIGEST_PARENT, DIGEST_MOVE, DIGEST_SUSPECT, DIGEST__N };
+enum digest_role {
+	DIGEST_PARENT,
+	DIGEST_MOVE,
+	DIGEST_SUSPECT,
+	DIGEST_REPLAY,
+	DIGEST__N
+};
 
 void orphan_set_init(struct orphan_set *s, const struct reconcile_context *c)
 {
@@ -143,12 +149,36 @@ void orphan_set_add_suspect(struct orphan_set *s, size_t table,
 	s->n_bytes += key.len;
 }
 
+void orphan_set_add_replay(struct orphan_set *s, size_t table, struct bytes key)
+{
+	const uint64_t member =
+		member_of(DIGEST_REPLAY, table, digest64(key.data, key.len));
+	bool is_unknown =
+		keyless_is(s->context->host.tables->list[table].table);
+
+	(void)add_member(s, member, &is_unknown);
+	for (size_t i = 0; i < s->graph->n; i++) {
+		if (s->graph->ties[i].child != table)
+			continue;
+		s->leads[i].has_replays = true;
+		s->leads[i].is_unknown |= is_unknown;
+	}
+}
+
+bool orphan_set_has_replay(const struct orphan_set *s, size_t table,
+			   struct bytes key)
+{
+	return *slot_of(s, member_of(DIGEST_REPLAY, table,
+				     digest64(key.data, key.len))) != 0;
+}
+
 /* -- descendants ----------------------------------------------------------- */
 bool orphan_set_is_active(const struct orphan_set *s, size_t tie)
 {
 	const struct orphan_lead *l = &s->leads[tie];
 
-	return l->n_parents || l->is_unknown || l->may_be_fired || l->moves.len;
+	return l->n_parents || l->is_unknown || l->may_be_fired ||
+	       l->has_replays || l->moves.len;
 }
 
 static bool raise_flag(bool *flag, bool is_due)
