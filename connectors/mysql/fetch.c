@@ -11,6 +11,7 @@
 #include "connectors/common/table/row_filter.h"
 #include "connectors/common/types/limit.h"
 #include "connectors/common/value/text.h"
+#include "connectors/mysql/key.h"
 #include "connectors/mysql/sql.h"
 #include "connectors/mysql/types.h"
 #include "proto/definition.pb-c.h"
@@ -123,7 +124,7 @@ void my_fetch_select_checksum(const struct fetch *f, uint64_t seed,
 
 /* Of a key that is an ENUM the order of the table is that of the numbers, and
  * a comparison is one of labels: both by label. */
-static void add_ordered(const struct fetch *f, size_t field, struct sql *sql)
+static void add_compared(const struct fetch *f, size_t field, struct sql *sql)
 {
 	const char *native = f->columns[field]->native;
 	bool has_labels = strncmp(native, "enum", 4) == 0 ||
@@ -131,6 +132,35 @@ static void add_ordered(const struct fetch *f, size_t field, struct sql *sql)
 
 	my_sql_add(sql, "%s{%s}%s", has_labels ? "CONCAT(" : "",
 		   f->table->side->columns[field], has_labels ? ")" : "");
+}
+
+/* A collation can equate texts of different lengths, such as "ss" and a sharp
+ * s. An index of their prefixes then admits equal keys, and is in another order
+ * than the whole keys. */
+static bool is_prefixed_text(const struct fetch *f, size_t field)
+{
+	const Synod__Definition__Field *x = f->table->table->fields[field];
+
+	return f->schema->has_prefix_key && x->is_key &&
+	       x->type == VALUE_TEXT && !x->collation[0] &&
+	       f->columns[field]->collation[0] &&
+	       !my_key_is_other(f->schema, f->table);
+}
+
+/* CONCAT keeps the server from using an index of prefixes for a range. */
+static void add_ordered(const struct fetch *f, size_t field, struct sql *sql)
+{
+	if (is_prefixed_text(f, field))
+		my_sql_add(sql, "CONCAT({%s})", f->table->side->columns[field]);
+	else
+		add_compared(f, field, sql);
+}
+
+/* Orders the rows whose keys are equal under their collation. */
+static void add_tiebreaker(const struct fetch *f, size_t field, struct sql *sql)
+{
+	my_sql_add(sql, "CAST(CONVERT({%s} USING utf8mb4) AS BINARY)",
+		   f->table->side->columns[field]);
 }
 
 struct key {
@@ -180,29 +210,54 @@ static const char *add_keyed(const struct fetch *f, struct sql *sql)
 	return begin;
 }
 
+/* One term of the order: a column of the key, or its tiebreaker. */
+struct order_term {
+	size_t place; /* in the key */
+	bool is_tiebreaker;
+	const char *op;
+};
+
+static int add_comparison(const struct fetch *f, const struct key *key,
+			  struct order_term term, struct sql *sql,
+			  struct err *e)
+{
+	const size_t field = key->fields[term.place];
+
+	if (term.is_tiebreaker)
+		add_tiebreaker(f, field, sql);
+	else
+		add_ordered(f, field, sql);
+	sql_add(sql, " %s ", term.op);
+	return add_literal(f, key, term.place, sql, e);
+}
+
 /* (a > 1) or (a = 1 and b > 2) ...: what an index can be used for. Or the
  * opposite: (a < 1) or (a = 1 and b <= 2). */
 static int add_bound(const struct fetch *f, struct bytes encoded, bool is_upper,
 		     struct sql *sql, struct err *e)
 {
+	struct order_term terms[2 * FETCH_KEYS_MAX];
 	struct key key;
 	int error = decode_key(f, encoded, &key, e);
+	size_t n = 0;
 
+	for (size_t i = 0; i < key.n; i++)
+		terms[n++] = (struct order_term){i, false, "="};
+	for (size_t i = 0; i < key.n; i++)
+		if (is_prefixed_text(f, key.fields[i]))
+			terms[n++] = (struct order_term){i, true, "="};
 	sql_add(sql, "(");
-	for (size_t i = 0; i < key.n && !error; i++) {
-		const char *below = i + 1 < key.n ? "<" : "<=";
+	for (size_t i = 0; i < n && !error; i++) {
+		struct order_term last = terms[i];
 
+		last.op = !is_upper ? ">" : i + 1 < n ? "<" : "<=";
 		sql_add(sql, "%s(", i ? " OR " : "");
 		for (size_t j = 0; j < i && !error; j++) {
-			add_ordered(f, key.fields[j], sql);
-			sql_add(sql, " = ");
-			error = add_literal(f, &key, j, sql, e);
+			error = add_comparison(f, &key, terms[j], sql, e);
 			sql_add(sql, " AND ");
 		}
-		add_ordered(f, key.fields[i], sql);
-		sql_add(sql, " %s ", is_upper ? below : ">");
 		if (!error)
-			error = add_literal(f, &key, i, sql, e);
+			error = add_comparison(f, &key, last, sql, e);
 		sql_add(sql, ")");
 	}
 	sql_add(sql, ")");
@@ -277,7 +332,7 @@ int my_fetch_these(const struct fetch *f, const struct bytes *keys, size_t n,
 				sql_add(sql, "FALSE");
 				continue;
 			}
-			add_ordered(f, key.fields[j], sql);
+			add_compared(f, key.fields[j], sql);
 			sql_add(sql, " = ");
 			error = add_literal(f, &key, j, sql, e);
 		}
@@ -300,7 +355,7 @@ int my_fetch_matching(const struct fetch *f, const struct reader_match *match,
 			i == 0         ? " WHERE "
 			: i % match->n ? " AND "
 				       : " OR ");
-		add_ordered(f, field, sql);
+		add_compared(f, field, sql);
 		sql_add(sql, " = ");
 		error = my_types_literal(sql, f->columns[field]->native,
 					 &match->values[i], e);
@@ -319,6 +374,11 @@ void my_fetch_order(const struct fetch *f, struct sql *sql)
 		if (t->fields[i]->is_key) {
 			sql_comma(sql, n++);
 			add_ordered(f, i, sql);
+		}
+	for (size_t i = 0; i < t->n_fields; i++)
+		if (is_prefixed_text(f, i)) {
+			sql_comma(sql, n++);
+			add_tiebreaker(f, i, sql);
 		}
 }
 

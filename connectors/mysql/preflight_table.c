@@ -337,38 +337,6 @@ static void check_sorted_columns(const struct my_preflight *p,
 	}
 }
 
-/* A collation can equate texts of different lengths, such as "ss" and a sharp
- * s. Their prefixes then differ, although the whole keys are equal. */
-static int check_distinct_keys(const struct my_preflight *p,
-			       const struct my_schema_table *t,
-			       const struct connector_table *planned,
-			       struct err *e)
-{
-	struct sql keys = {0};
-	uint64_t n = 0;
-
-	/* Without concat(), the server assumes that the key is distinct. */
-	for (size_t i = 0; i < planned->table->n_fields; i++)
-		if (planned->table->fields[i]->is_key)
-			my_sql_add(&keys, "%sconcat({%s})",
-				   keys.len ? ", " : "",
-				   planned->side->columns[i]);
-	const int rc = my_session_numberf(
-		p->session, &n, e,
-		"SELECT count(*) - count(DISTINCT %s) FROM {%s.%s}",
-		sql_finish(&keys, p->findings->arena), t->database, t->name);
-
-	if (n) {
-		connector_find(
-			p->findings, true, t->path, NULL,
-			"the primary key indexes only a prefix, and some rows have equal whole keys under their collation; "
-			"give the key's columns a binary collation");
-		connector_find_label(p->findings, FINDING_IF_ICEBERG);
-	}
-	/* A missing privilege or column has its own finding. */
-	return rc == ERR_PERMISSION || rc == ERR_SCHEMA ? 0 : rc;
-}
-
 /* Limits the size of a source table that cannot be read in cheap chunks. */
 static int check_size(const struct my_preflight *p,
 		      const struct my_schema_table *t,
@@ -384,8 +352,6 @@ static int check_size(const struct my_preflight *p,
 	check_sorted_columns(p, t, planned);
 	const int rc = my_fetch_is_small(p->session, t, 1, e);
 
-	if (rc > 0 && t->has_prefix_key && !is_keyless)
-		return check_distinct_keys(p, t, planned, e);
 	if (rc)
 		return rc < 0 ? rc : 0;
 	connector_find(

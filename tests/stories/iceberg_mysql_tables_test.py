@@ -13,6 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from harness import SEED, Cluster, Mariadb, main
 from harness.databases import SqlError
 from harness.iceberg_story import IcebergStory
+from harness.systems import Mysql
 
 TABLES = {
     "myisam": "(id int PRIMARY KEY, n int) ENGINE = MyISAM",
@@ -159,17 +160,37 @@ class MysqlTables(IcebergStory):
         self.assertEqual(copy.value("SELECT count(*) FROM myisam"), "0")
         self.wait_tables("myisam")
 
-    def test_prefix_key_with_equal_whole_keys_is_refused(self):
+
+class OnMariadb(IcebergStory):
+    SERVER, ENGINES = Mariadb, ("myisam", "aria")
+
+    def setUp(self):
+        super().setUp()
+        self.server = self.SERVER(self)
+        self.src = self.server.database(self.lake.namespace)
+
+    def test_a_prefix_key_is_in_another_order_than_the_whole_keys(self):
+        """A sharp s equals "ss", but as a prefix of one character it follows "s"."""
+        def add_words(numbers):
+            self.src.sql("INSERT INTO word VALUES " + ", ".join(
+                f"('ssa', {n}), (concat(_utf8mb4 x'c39f', 'a'), {n}), ('ssb', {n} + 500)"
+                for n in numbers))
+
         self.src.sql("CREATE TABLE word (w varchar(9) CHARACTER SET utf8mb4 "
-                     "COLLATE utf8mb4_unicode_ci, PRIMARY KEY (w(1)));"
-                     "INSERT INTO word VALUES ('ss'), (_utf8mb4 x'c39f')")
-        self.cluster = Cluster(self)
-        plan = self.cluster.plan(self.definition(["word"]))
-        self.assertIn("equal whole keys", plan.stdout + plan.stderr)
-        self.assertRaisesRegex(AssertionError, "equal whole keys", self.start, ["word"])
-        self.src.sql("ALTER TABLE word MODIFY w varchar(9) COLLATE utf8mb4_bin")
-        self.start(["word"])
+                     "COLLATE utf8mb4_unicode_ci, n int, PRIMARY KEY (w(1), n))")
+        add_words(range(20))
+        self.start(sync={"initial": {"chunk": 3}, "reconcile": "off"})
         self.wait_tables("word")
+        self.src.sql("SET sql_log_bin = 0")
+        add_words(range(20, 40))
+        self.src.sql("SET sql_log_bin = 1; DELETE FROM word WHERE n = 1 AND w LIKE 's%'")
+        self.cluster.ctl("repair", "run", "s", "--yes")
+        self.wait_tables("word")
+        self.cluster.ctl("verify", "run", "s")
+
+
+class OnMysql(OnMariadb):
+    SERVER, ENGINES = Mysql, ("myisam",)
 
 
 if __name__ == "__main__":
