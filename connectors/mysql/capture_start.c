@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "connectors/common/table/origin.h"
 #include "connectors/mysql/after.h"
@@ -12,7 +13,9 @@
 #include "connectors/mysql/foreign.h"
 #include "connectors/mysql/sql.h"
 #include "proto/definition.pb-c.h"
+#include "proto/keyless.h"
 #include "proto/level.h"
+#include "proto/lookup.h"
 
 /* One that is being replaced may be away for a moment. No longer: whoever drops
  * a hundred would have the others wait for each. */
@@ -266,6 +269,39 @@ static int begin_first(struct capture_handle *h, struct err *e)
 	return my_after_look(&h->side, &h->options, &h->at.gtids, e);
 }
 
+/* A restart empties a MEMORY table, and the server logs that. A table without a
+ * key would be loaded again, which locks a large one for too long. */
+static bool needs_comparison(struct capture_handle *h, size_t i)
+{
+	const struct connector_table *t = &h->setup.tables[i];
+	const struct my_schema_table *schema = &h->schemas[i];
+
+	if (my_schema_is_transactional(schema) ||
+	    strcasecmp(schema->engine, "MEMORY") == 0 || !t->wants_load ||
+	    lookup_rowless(t->table))
+		return false;
+	return !keyless_is(t->table) ||
+	       my_fetch_is_small(&h->side, schema, 1, NULL) != 0;
+}
+
+/* A crash can leave changes in a MyISAM or Aria table that are not in the
+ * binlog. MariaDB's binlog does not reliably show whether the server crashed,
+ * so the targets are compared after any restart. */
+static void compare_after_restart(struct capture_handle *h)
+{
+	const struct capture_setup *s = &h->setup;
+
+	if (s->level < LEVEL_WAREHOUSE || !s->callbacks.altered ||
+	    !h->started_s || h->started_s == h->at.started_s)
+		return;
+	for (size_t i = 0; i < s->n_tables; i++) {
+		if (!needs_comparison(h, i))
+			continue;
+		s->callbacks.altered(s->callbacks.ctx, s->tables[i].table->id);
+		h->given_ms = 0; /* The next position carries the request. */
+	}
+}
+
 int my_capture_start(struct capture_handle *h, struct bytes position,
 		     struct err *e)
 {
@@ -305,5 +341,6 @@ int my_capture_start(struct capture_handle *h, struct bytes position,
 	h->is_news = has_position_moved(h, position);
 	h->given_ms = h->is_news ? 0 : wait_now_ms();
 	h->heard_ms = h->begun_ms = wait_now_ms();
+	compare_after_restart(h);
 	return 0;
 }

@@ -301,7 +301,7 @@ static void check_kind(const struct my_preflight *p,
 		connector_find(
 			p->findings, false, t->path, NULL,
 			"storage engine %s is not transactional, so a crash of the server can leave changes that are not in the binlog; "
-			"verify the sync after a crash",
+			"Synod resynchronizes the table after each restart, unless it has `load: none`",
 			t->engine);
 		connector_find_label(p->findings, FINDING_IF_ICEBERG);
 	}

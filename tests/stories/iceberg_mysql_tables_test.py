@@ -136,7 +136,7 @@ class MysqlTables(IcebergStory):
             self.assertIn(text, done.stdout + done.stderr)
             self.assertNotIn("ENGINE = InnoDB", done.stdout + done.stderr)
         done = self.cluster.plan(self.definition(["myisam"]))
-        self.assertIn("verify the sync after a crash", done.stdout + done.stderr)
+        self.assertIn("resynchronizes the table after each restart", done.stdout + done.stderr)
         self.src.sql("CREATE USER reader@'127.0.0.1'; GRANT SELECT, REPLICATION SLAVE, "
                      "BINLOG MONITOR ON *.* TO reader@'127.0.0.1'")
         done = self.cluster.plan(self.definition(["heap_bag"]).replace('"root"', '"reader"'))
@@ -168,6 +168,35 @@ class OnMariadb(IcebergStory):
         super().setUp()
         self.server = self.SERVER(self)
         self.src = self.server.database(self.lake.namespace)
+
+    def restart(self, end):
+        end()
+        self.server.process.wait()
+        self.server.start()
+        self.src.disconnect()
+        self.cluster.ctl("sync", "wait", "s")
+
+    def test_a_restart_brings_changes_that_are_not_in_the_binlog(self):
+        tables = {name + end: f"(id int {key}, n int) ENGINE = {name}" for name in self.ENGINES
+                  for end, key in (("", "PRIMARY KEY"), ("_bag", ""))}
+        for table, shape in tables.items():
+            self.src.sql(f"CREATE TABLE {table} {shape};"
+                         f"INSERT INTO {table} VALUES (1, 0), (2, 0), (3, 0)")
+        self.start(sync={"reconcile": "off"})
+        self.wait_tables(*tables)
+        self.src.sql("SET sql_log_bin = 0;" + "".join(
+            f"DELETE FROM {table} WHERE id = 1; UPDATE {table} SET n = 1 WHERE id = 2;"
+            f"INSERT INTO {table} VALUES (4, 0);" for table in tables) + "FLUSH TABLES")
+        self.restart(self.server.crash)
+        for table in tables:
+            self.lake.assert_equal(self.src, table)
+
+        # A clean restart raises no alarm.
+        self.restart(self.server.process.terminate)
+        self.assertIn("myisam was resynchronized with its source; 0 rows", self.cluster.logs())
+        self.wait_tables(*tables)
+        self.assert_healthy()
+        self.assertNotIn("gap_found", self.cluster.logs())
 
     def test_a_prefix_key_is_in_another_order_than_the_whole_keys(self):
         """A sharp s equals "ss", but as a prefix of one character it follows "s"."""

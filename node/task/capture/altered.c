@@ -2,7 +2,8 @@
  * To heal the table would tell that one all rows again. So the batch that
  * passes the ALTER names the table, and the ledger has each other copy compared
  * by itself (cluster/core/ledger/resync/drift/replica.c). A table whose
- * references are in doubt is named in the same way. */
+ * references are in doubt is named in the same way, and so is one that a crash
+ * of its server may have changed. */
 #include <stdlib.h>
 
 #include "cluster/core/delivery/snapshot.h"
@@ -18,8 +19,12 @@ static void tell_altered(const struct capture *c, uint32_t table_id)
 {
 	const struct catalog *catalog = c->spec->catalog;
 	const struct catalog_table *t = catalog_table(catalog, table_id);
-	const uint32_t target_id = lookup_rowless(t->table)->connection_id;
+	const Synod__Definition__Side *rowless = lookup_rowless(t->table);
 	struct err_subject about = {.table_id = table_id};
+
+	if (!rowless)
+		return;
+	const uint32_t target_id = rowless->connection_id;
 
 	task_event(
 		c->ports, "table_altered", &about,
