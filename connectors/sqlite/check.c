@@ -18,6 +18,7 @@
 #include "connectors/sqlite/types.h"
 #include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
+#include "proto/virtual_table.h"
 
 struct checking {
 	struct db *db;
@@ -150,6 +151,31 @@ static int check_file(struct checking *x, struct err *e)
 	}
 	sqlite3_finalize(stmt);
 	return rc < 0 ? rc : 0;
+}
+
+static int note_virtual_tables(struct checking *x, struct err *e)
+{
+	sqlite3_stmt *stmt = NULL;
+	bool is_source = false;
+
+	for (size_t i = 0; i < x->place.n; i++)
+		is_source |= x->place.tables[i].side->is_source;
+	if (!is_source)
+		return 0;
+	int rc = sqlite_db_prepare(
+		x->db,
+		"SELECT name FROM sqlite_schema WHERE type = 'table'"
+		" AND sql LIKE 'CREATE VIRTUAL TABLE%' ORDER BY name",
+		&stmt, e);
+
+	while (rc >= 0 && (rc = sqlite_db_step(x->db, stmt, e)) == 1) {
+		connector_find(x->out, false,
+			       (const char *)sqlite3_column_text(stmt, 0), NULL,
+			       VIRTUAL_TABLE_REASON);
+		connector_find_label(x->out, FINDING_NOTE);
+	}
+	sqlite3_finalize(stmt);
+	return rc;
 }
 
 /* -- a table --------------------------------------------------------------- */
@@ -473,6 +499,8 @@ int sqlite_check(const struct connector_target *t,
 		.out = out,
 		.place = {.db = &db, .tables = tables, .n = n, .out = out}};
 	rc = check_file(&x, e);
+	if (rc == 0)
+		rc = note_virtual_tables(&x, e);
 	if (rc == 0)
 		rc = sqlite_check_read_triggers(&x.place, &arena, e);
 	for (size_t i = 0; rc == 0 && i < n; i++)

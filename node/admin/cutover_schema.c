@@ -7,6 +7,7 @@
 #include "node/admin/cutover.h"
 #include "node/run/schema/migration_pass.h"
 #include "proto/limits.h"
+#include "proto/virtual_table.h"
 
 /* So that the response fits into a frame. Failures and essential objects are
  * always listed. */
@@ -58,12 +59,14 @@ static void add_missing(struct cutover_schema_work *c,
 	c->sql_bytes += fits ? len : 0;
 }
 
-/* The user has selected these tables, but the sync could not take them. */
+/* The user has selected these tables, but the sync could not take them. A
+ * virtual table is essential only if it has rows of its own. */
 static void explain_left_out(const Synod__Definition__Sync *sync,
 			     struct missing_object *o)
 {
 	for (size_t i = 0; i < sync->n_left_out; i++)
-		if (strcmp(sync->left_out[i]->table, o->table) == 0) {
+		if (strcmp(sync->left_out[i]->table, o->table) == 0 &&
+		    !virtual_table_is_reason(sync->left_out[i]->why)) {
 			o->why = sync->left_out[i]->why;
 			o->is_essential =
 				sync->left_out[i]->cause !=

@@ -26,6 +26,7 @@
 #include "node/task/reconcile/orphan_progress.h"
 #include "proto/lookup.h"
 #include "proto/resend.h"
+#include "proto/virtual_table.h"
 
 #define STATE(name) SYNOD__ADMIN__WAIT_RESPONSE__STATE__##name
 
@@ -493,8 +494,9 @@ static void name_left_out(const struct wait_check *w)
 	size_t n = 0;
 
 	for (size_t i = 0; i < sync->n_left_out; i++)
-		if (sync->left_out[i]->cause !=
-			    SYNOD__DEFINITION__LEFT_OUT__CAUSE__SINGLE &&
+		if ((sync->left_out[i]->cause !=
+			     SYNOD__DEFINITION__LEFT_OUT__CAUSE__SINGLE ||
+		     virtual_table_is_reason(sync->left_out[i]->why)) &&
 		    n++ < LEFT_OUT_NAMED)
 			phrase_add(names, sizeof names, "%s%.64s",
 				   n > 1 ? ", " : "", sync->left_out[i]->table);

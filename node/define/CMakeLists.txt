@@ -15,6 +15,7 @@ synod_module(synod_define
     check/single_writer.c
     check/source_costs.c
     check/unsupported_tables.c
+    check/virtual_tables.c
     check/webhooks.c
     common/db_url.c
     common/names.c

@@ -9,6 +9,7 @@
 #include "node/evolution/join.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
+#include "proto/virtual_table.h"
 
 /* The tables of a side have changed, and another compilation has to follow. */
 enum { JOIN_AGAIN = 1 };
@@ -154,6 +155,25 @@ static void drop_failed(struct join *j)
 			s->tables[n++] = s->tables[i];
 	}
 	s->n_tables = n;
+}
+
+/* Only the plan of a whole definition finds them. */
+static void keep_virtual_tables(struct join *j)
+{
+	Synod__Definition__Sync *s = j->w.out;
+
+	for (size_t i = 0; i < j->was->n_left_out; i++) {
+		Synod__Definition__LeftOut *l = j->was->left_out[i];
+
+		if (!virtual_table_is_reason(l->why) ||
+		    lookup_table_named(s, l->table) ||
+		    absent_find_left_out(s, l->table))
+			continue;
+		s->left_out =
+			arena_widen(j->c->arena, s->left_out, s->n_left_out, 1,
+				    sizeof s->left_out[0]);
+		s->left_out[s->n_left_out++] = l;
+	}
 }
 
 static bool is_unchanged(const struct join *j)
@@ -333,6 +353,7 @@ static int join_tables(struct join *j, struct err *e)
 	j->w.out->left_out = NULL;
 	missing_join(j->c, &j->w);
 	resolve_patterns(j->c, &j->w);
+	keep_virtual_tables(j);
 	if (j->c->n_missing && !j->c->is_broken)
 		return create_tables(j, e);
 	if (!j->c->is_broken &&

@@ -227,6 +227,30 @@ class SyncWait(Story):
     def test_from_sqlite(self):
         self.check_source(Sqlite(self, "shop"))
 
+    def test_virtual_tables_are_named(self):
+        shop, replica = Sqlite(self, "shop"), Sqlite(self, "replica")
+        table = "CREATE TABLE {} (id integer PRIMARY KEY)"
+        shop.sql("CREATE VIRTUAL TABLE diary USING fts5(body);"
+                 "CREATE VIRTUAL TABLE unwanted USING fts5(body)")
+        for db in shop, replica:
+            db.sql(table.format("note"))
+        self.cluster = Cluster(self)
+        text = (f"synod: 1\nconnections:\n  shop: {shop.connection()}\n"
+                f"  replica: {replica.connection()}\nsyncs:\n"
+                "  books: { from: shop, to: replica, tables: all, except: [unwanted] }\n")
+        self.assertRegex(self.cluster.plan(text).stdout, "diary.*virtual table")
+        self.cluster.apply(text)
+        self.assertIn("does not replicate table diary;", self.wait().stderr)
+        self.cluster.ctl("verify", "run", "books")
+
+        # The revision for a new table keeps the warning.
+        for db in replica, shop:
+            db.sql(table.format("later"))
+        shop.sql("INSERT INTO later VALUES (1)")
+        wait_until(lambda: replica.sql("SELECT * FROM later"), "the new table")
+        self.assertIn("does not replicate table diary;", self.wait().stderr)
+        self.assertNotIn("diary is excluded", self.cluster.logs())
+
     def test_a_migration_is_awaited(self):
         self.start(keys="schema: mirror", rows=500)
         for change in ("ADD COLUMN a int; UPDATE entry SET a = id",

@@ -176,6 +176,7 @@ static void check_all(struct compile *c, struct connector_findings *found)
 		found[i].n = 0;
 	}
 	free(answers);
+	check_virtual_tables(c, found);
 }
 
 void check_connectors(struct compile *c)

@@ -57,6 +57,11 @@ void check_single_writers(struct compile *c);
 bool check_exclude_unsupported(struct compile *c,
 			       const struct connector_findings *found);
 
+/* -- virtual_tables.c ------------------------------------------------------ */
+/* Takes the notes about virtual tables out of `found`, which has an entry for
+ * each connection. */
+void check_virtual_tables(struct compile *c, struct connector_findings *found);
+
 /* -- webhooks.c ------------------------------------------------------------ */
 void check_webhooks(struct compile *c);
 
