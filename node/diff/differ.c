@@ -5,6 +5,7 @@
 #include "base/thread.h"
 #include "connectors/interface/read.h"
 #include "node/diff/structure.h"
+#include "node/task/reconcile/compare/rounding.h"
 #include "node/task/viewer/reason.h"
 #include "proto/definition.pb-c.h"
 
@@ -44,8 +45,18 @@ static int64_t differ_now_us(void *ctx)
 static connection_set differ_alike(void *ctx, size_t side,
 				   struct reader_row *row)
 {
-	return canonical_row(((struct differ_table *)ctx)->describe.sides.alike,
-			     side, row);
+	const struct describe *d = &((struct differ_table *)ctx)->describe;
+	const connection_set expired =
+		d->sides.alike ? canonical_row(d->sides.alike, side, row) : 0;
+
+	rounding_apply(d->rounding, row);
+	return expired;
+}
+
+static int prepare_rounding(struct describe *d, struct err *e)
+{
+	d->rounding = rounding_new(&d->sides);
+	return rounding_prepare(d->rounding, e);
 }
 
 void differ_init(struct differ *d, size_t rows_max)
@@ -141,7 +152,8 @@ static void open_table(struct differ *d, const struct catalog_table *table,
 	synod__admin__compare_table__init(&t->result->out);
 	t->result->out.name = table->table->name;
 	if (describe_open(&t->describe, &d->spec, &d->ports, table, &e) ||
-	    (d->adapt && d->adapt(d, &t->describe, &e))) {
+	    (d->adapt && d->adapt(d, &t->describe, &e)) ||
+	    prepare_rounding(&t->describe, &e)) {
 		t->result->out.problem = arena_strdup(&d->arena, e.text);
 		close_table(t);
 		return;
@@ -156,7 +168,8 @@ static void open_table(struct differ *d, const struct catalog_table *table,
 		.watermark = differ_watermark,
 		.has_arrived = differ_has_arrived,
 		.now_us = differ_now_us,
-		.alike = sides->alike ? differ_alike : NULL,
+		.alike = sides->alike || t->describe.rounding ? differ_alike
+							      : NULL,
 		.still_us = d->still_us ? d->still_us : DIFFER_STILL_US,
 		.keys_of = table->sync->is_replica_mode ? table->sync : NULL,
 		.referrers = d->referrers,

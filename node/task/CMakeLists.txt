@@ -152,6 +152,7 @@ synod_module(synod_task
     reconcile/compare/inventory.c
     reconcile/compare/read_budget.c
     reconcile/compare/referrer_cache.c
+    reconcile/compare/rounding.c
     reconcile/drift/cascade_checks.c
     reconcile/drift/cascade_progress.c
     reconcile/drift/cascade_trace.c

@@ -25,7 +25,8 @@ static void put_worth(struct value_buf *buf, const struct value *value)
 }
 
 /* Encodes a lossy value for its digest. Padding is stripped, and a value that
- * may have been rounded counts only as being present. */
+ * may have been rounded counts only as being present. rounding_apply() avoids
+ * that where it can. */
 static void put_lossy(struct value_buf *buf, const struct value *value)
 {
 	struct value v = *value;

@@ -11,6 +11,7 @@
 #include "node/task/cleared_columns.h"
 #include "node/task/reconcile/compare/compare_keyless.h"
 #include "node/task/reconcile/compare/compare_part.h"
+#include "node/task/reconcile/compare/rounding.h"
 #include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
@@ -109,6 +110,8 @@ static int open_reader(struct describe *d, size_t side, struct err *e)
 void describe_close(struct describe *d)
 {
 	close_reader(d);
+	rounding_free(d->rounding);
+	d->rounding = NULL;
 	compare_sides_close(&d->sides);
 	pthread_mutex_destroy(&d->lock);
 }
@@ -138,6 +141,7 @@ static struct reader_row comparable(const struct describe_batch *b,
 
 	if (b->d->sides.alike)
 		canonical_row_exact(b->d->sides.alike, b->side, &alike);
+	rounding_apply(b->d->rounding, &alike);
 	return alike;
 }
 

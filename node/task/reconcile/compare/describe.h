@@ -15,6 +15,7 @@
 
 struct reader_row;  /* interface/read.h */
 struct reader_sink; /* interface/read.h */
+struct rounding;
 
 struct describe {
 	const struct catalog_table *table;
@@ -23,7 +24,8 @@ struct describe {
 	size_t side;                /* that was read last, or that failed */
 	pthread_mutex_t lock;       /* of side and reader */
 	struct reader_handle *reader;
-	bool includes_foreign; /* as in compare_spec; set after opening */
+	bool includes_foreign;     /* as in compare_spec; set after opening */
+	struct rounding *rounding; /* may be set after opening; it is owned */
 };
 
 /* Borrows its arguments and connects to nothing yet. Of the spec it needs the

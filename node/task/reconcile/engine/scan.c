@@ -6,6 +6,7 @@
 #include "connectors/interface/connector.h"
 #include "connectors/interface/export.h"
 #include "node/task/background.h"
+#include "node/task/reconcile/compare/rounding.h"
 #include "node/task/reconcile/engine/context.h"
 
 enum {
@@ -20,6 +21,7 @@ struct scan {
 	bool is_paused;
 
 	/* The worker's while it runs. */
+	struct rounding *rounding;
 	struct reconcile_batch batch;
 	uint64_t n_read_at_error;
 	bool is_finished;
@@ -55,8 +57,12 @@ static connection_set scan_normalize(void *ctx, size_t side,
 				     struct reader_row *row)
 {
 	const struct scan *s = ctx;
+	struct canonical_form *form = s->job->sides.alike;
+	const connection_set expired =
+		form ? canonical_row(form, side, row) : 0;
 
-	return canonical_row(s->job->sides.alike, side, row);
+	rounding_apply(s->rounding, row);
+	return expired;
 }
 
 /* This must run before a batch is taken, so that the cursor never passes
@@ -75,8 +81,10 @@ static int step_scan_worker(void *ctx, int64_t *wait_us, struct err *e)
 	struct scan *s = ctx;
 	struct compare *compare = s->job->compare;
 	const struct bytes *keys = NULL;
-	const int rc = s->is_finished ? 0 : compare_step(compare, wait_us, e);
+	int rc = rounding_prepare(s->rounding, e);
 
+	if (rc == 0 && !s->is_finished)
+		rc = compare_step(compare, wait_us, e);
 	publish_progress(s);
 	/* A long comparison survives a broken connection. */
 	if (rc < 0 && s->figures.n_read > s->n_read_at_error) {
@@ -118,7 +126,10 @@ static struct compare *new_comparison(struct scan *s)
 	spec.watermark = scan_watermark;
 	spec.has_arrived = scan_has_arrived;
 	spec.now_us = scan_now_us;
-	spec.alike = j->sides.alike && !j->request.item.table->export
+	if (!spec.inventory && !spec.refers && !spec.skips_rows)
+		s->rounding = rounding_new(&j->sides);
+	spec.alike = (j->sides.alike || s->rounding) &&
+				     !j->request.item.table->export
 			     ? scan_normalize
 			     : NULL;
 	spec.is_of_copy = j->request.item.replica_id != 0;
@@ -208,6 +219,7 @@ void scan_free(struct scan *s)
 	scan_stop(s);
 	compare_free(s->job->compare);
 	s->job->compare = NULL;
+	rounding_free(s->rounding);
 	compare_sides_close(&s->job->sides);
 	value_buf_free(&s->cursor);
 	free(s->batch.keys);

@@ -6,6 +6,7 @@
 #include "connectors/interface/connector.h"
 #include "node/task/cleared_columns.h"
 #include "node/task/reconcile/compare/compare_part.h"
+#include "node/task/reconcile/compare/rounding.h"
 #include "node/task/reconcile/repair/repair_rows_inner.h"
 #include "node/task/reconcile/rules.h"
 
@@ -67,6 +68,8 @@ int repair_rows_open(const struct repair_spec *spec, struct repair_rows **out,
 		rc = convert_new(&theirs, &r->sides.tables[i], 1,
 				 &r->converts[i], e);
 	}
+	if (rc == 0 && !spec->is_undo && !spec->restore)
+		r->rounding = rounding_new(&r->sides);
 	if (rc)
 		repair_rows_close(r);
 	else
@@ -97,6 +100,7 @@ void repair_rows_close(struct repair_rows *r)
 			r->sides.list[i].connector->read.close(r->readers[i]);
 		convert_free(r->converts[i]);
 	}
+	rounding_free(r->rounding);
 	compare_sides_close(&r->sides);
 	clear_writes(&r->result);
 	free(r->result.writes);
@@ -187,6 +191,12 @@ static void keep_side_row(struct repair_rows *r, const struct repair_key *key,
 		.is_there = true,
 		.is_in = row->is_in &&
 			 compare_scope_has_key(&r->sides.list[0], row->key)};
+	out->journal_digest = cleared_digest(out->cell.digest, uncleared);
+	if (r->rounding) {
+		rounding_apply(r->rounding, &alike);
+		out->cell.digest = compare_digest(
+			r->sides.tables[r->side].table, &alike, &r->buf);
+	}
 	if (!r->spec.is_undo)
 		out->cell.digest = cleared_digest(out->cell.digest, uncleared);
 	const struct value *values = whole_values(r, row);
@@ -485,7 +495,7 @@ static void plan_row(struct repair_rows *r, size_t at, enum row_fate fate)
 		const struct row_values before = repair_rows_decode(r, &row[i]);
 
 		w->connection_id = side_at(r, i)->connection_id;
-		w->digest = row[winner].cell.digest;
+		w->digest = row[winner].journal_digest;
 		w->is_irreversible = !repair_rows_unmap(r, i, before, best);
 		/* It may be a disabled entry, which an undo would enable. */
 		w->is_irreversible |= fate == FATE_DELETED && is_uncleared &&
@@ -565,7 +575,8 @@ int repair_rows_step(struct repair_rows *r, struct err *e)
 	clear_writes(&r->result);
 	cargo_list_cut(&r->streamed, 0);
 	r->has_many_streamed = false;
-	const int rc = r->spec.restore ? restore_rows_prepare(r, e) : 0;
+	const int rc = r->spec.restore ? restore_rows_prepare(r, e)
+				       : rounding_prepare(r->rounding, e);
 	const size_t n_left = r->spec.n_keys - r->at;
 
 	if (rc)

@@ -14,7 +14,8 @@
 /* A row as one side has it. */
 struct side_row {
 	struct compare_cell cell;
-	struct bytes image; /* a PUT, in the side's own form */
+	uint64_t journal_digest; /* without rounding, as an undo needs it */
+	struct bytes image;      /* a PUT, in the side's own form */
 	bool is_unreadable;
 };
 
@@ -22,6 +23,7 @@ struct repair_rows {
 	struct repair_spec spec;
 	const struct catalog_table *table;
 	struct compare_sides sides;
+	struct rounding *rounding; /* only for a repair */
 	struct convert **converts; /* one a side */
 	pthread_mutex_t lock;      /* of readers */
 	struct reader_handle **readers;
