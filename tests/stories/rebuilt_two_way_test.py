@@ -89,7 +89,7 @@ class OnPostgres(RebuildStory):
 
         def is_reported():
             self.b.sql("UPDATE tag SET name = random() WHERE length(id::text) > 9")
-            return "temporary key" in self.cluster.run("status").stdout
+            return "copy the update to the other row" in self.cluster.run("status").stdout
         wait_until(is_reported, "the notice")
 
     def test_update_of_a_colliding_row_is_reported(self):

@@ -309,5 +309,6 @@ void migrated_watch_keys(const struct ledger_turn *t,
 			&(struct loss){.table_id = t->table->table->id,
 				       .time_us = t->time_us},
 			"a row was updated while the table's rebuild had given it a temporary key, "
-			"so it may now exist twice; delete the row with that key");
+			"so it may now exist twice; copy the update to the other row, "
+			"and only then delete the row with the temporary key");
 }
