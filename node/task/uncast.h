@@ -21,4 +21,21 @@ int uncast_keep(struct value *v, struct arena *arena, struct err *e);
 /* Turns a value in that form into an ordinary text. Others stay as they are. */
 void uncast_restore(struct value *v);
 
+/* A value that can be cast is accepted, although the migration may have
+ * converted the other rows with an expression. These functions say when that
+ * needs a notice, and return the column's name, or NULL. The capture sees the
+ * values that it casts itself, and the migrated side's apply task those that
+ * were logged before the migration was known. */
+#define UNCAST_NOTICE                                                        \
+	"column %.63s was written on another side while its type was being " \
+	"changed, and those values were only cast; "                         \
+	"if the migration had a USING expression, apply it to them yourself"
+struct apply_row;
+/* The change is in the form of the log. */
+const char *uncast_find_captured(const struct task_spec *spec,
+				 const struct task_ports *ports,
+				 const struct change *c);
+const char *uncast_find_inherited(const struct task_spec *spec,
+				  const struct apply_row *row);
+
 #endif

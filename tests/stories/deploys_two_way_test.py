@@ -21,6 +21,9 @@ NOTES = """CREATE TABLE note (id int PRIMARY KEY, subject varchar(20), n int);
 TASKS = """CREATE TABLE task (id int PRIMARY KEY, priority varchar(9), n int, title varchar(20));
     INSERT INTO task VALUES (1, 'low', 0, 't'), (2, 'high', 1, 't'), (3, '7', 2, 't'),
         (4, NULL, 3, 't')"""
+PRICES = """CREATE TABLE price (id int PRIMARY KEY, n text);
+    INSERT INTO price VALUES (1, '10'), (2, '20')"""
+TO_CENTS = "ALTER TABLE price ALTER n TYPE int USING n::int * 100"
 
 
 class TwoWayStory(SchemaStory):
@@ -543,6 +546,36 @@ class OnPostgres(RecreatedTables, RejectedVersions, ConvertedColumns, ReusedName
             self.wait_equal(lambda: self.b.value("SELECT n FROM task WHERE id = 2"), "n1")
         self.expect_rows("task", *((n + 1, priority, f"n{n}", titles[-1])
                                    for n, priority in enumerate(("low", "high", "7", None))))
+
+    def expect_cast_notice(self):
+        """Row 3 has 12 instead of 1200."""
+        self.wait_equal(lambda: dump_schema(self.b), dump_schema(self.a), "the schema")
+        self.wait_equal(lambda: [side.sql("SELECT n FROM price ORDER BY id")
+                                 for side in (self.a, self.b)], [[("1000",), ("2000",), ("12",)]] * 2)
+        self.assertIn("column n was written on another side", self.cluster.run("status").stdout)
+        self.cluster.ctl("sync", "acknowledge", "s", "--yes")
+        self.b.sql("UPDATE price SET n = 1200 WHERE id = 3")
+        self.expect_rows("price", (1, 1000), (2, 2000), (3, 1200))
+
+    def test_value_that_is_cast_at_capture_is_reported(self):
+        self.begin(PRICES, TWO_WAY)
+        self.b.sql("CREATE VIEW blocks_the_alter AS SELECT n FROM price")
+        self.a.sql(TO_CENTS)
+        wait_until(lambda: "blocks_the_alter" in self.cluster.run("status").stdout
+                   + self.cluster.logs(), "the attempt to alter b")
+        self.b.sql("INSERT INTO price VALUES (3, '12')")
+        self.wait_equal(lambda: self.a.value("SELECT count(*) FROM price"), "3")
+        self.b.sql("DROP VIEW blocks_the_alter")
+        self.expect_cast_notice()
+
+    def test_value_that_is_cast_on_delivery_is_reported(self):
+        self.begin(PRICES, TWO_WAY)
+        self.a.sql("BEGIN; LOCK TABLE price")
+        self.b.sql("INSERT INTO price VALUES (3, '12')")
+        wait_until(lambda: "insert" in self.cluster.run(
+            "history", "--table", "price", "--key", "3").stdout, "its capture")
+        self.a.sql(f"{TO_CENTS}; COMMIT")
+        self.expect_cast_notice()
 
     def test_cast_gives_other_values(self):
         """The other side's update has a value that can be cast, but that it did not write."""

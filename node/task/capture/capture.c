@@ -1,5 +1,6 @@
 #include "node/task/capture/capture.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/advice.h"
@@ -7,6 +8,7 @@
 #include "base/check.h"
 #include "connectors/interface/connector.h"
 #include "node/task/capture/inner.h"
+#include "node/task/uncast.h"
 #include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
@@ -517,6 +519,30 @@ static int64_t start_again(struct capture *c)
 }
 
 /* -- running --------------------------------------------------------------- */
+static void report_cast_values(struct capture *c)
+{
+	struct change_reader r;
+	struct change_txn txn;
+	struct change change;
+	char text[TASK_TEXT_MAX];
+
+	change_reader_init(&r, value_buf_view(&c->writer.buf));
+	while (change_next_txn(&r, &txn) > 0) {
+		if (txn.kind != TXN_LOCAL && txn.kind != TXN_SEGMENT)
+			continue;
+		while (change_next(&r, &change) > 0) {
+			const char *column = uncast_find_captured(
+				c->spec, c->ports, &change);
+
+			if (!column)
+				continue;
+			(void)snprintf(text, sizeof text, UNCAST_NOTICE,
+				       column);
+			capture_losses_note(c, change.table_id, text);
+		}
+	}
+}
+
 /* Into the form of the log. A table whose expression fails for a row stops
  * there; the others go on from the same place without it. */
 static bool convert_polled(struct capture *c)
@@ -532,6 +558,8 @@ static bool convert_polled(struct capture *c)
 		rc = err_set(&e, ERR_DATA, "%.*s", (int)c->writer.refused.len,
 			     (const char *)c->writer.refused.data);
 	}
+	if (rc == 0 && c->convert)
+		report_cast_values(c);
 	if (rc == 0)
 		return true;
 	const struct connector_table *t =

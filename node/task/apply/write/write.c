@@ -13,6 +13,7 @@
 #include "node/task/apply/refill/refill.h"
 #include "node/task/apply/target/target.h"
 #include "node/task/apply/write/internal.h"
+#include "node/task/uncast.h"
 
 static const char stop_hint[] =
 	"change the quality rule of the sync or set on_fail: dlq, "
@@ -136,6 +137,22 @@ static struct write_result stop_for_rule(struct apply_rejects *rejects)
 	return (struct write_result){.action = WRITE_FAIL, .hint = stop_hint};
 }
 
+static void raise_cast_notices(struct apply *a, const struct apply_group *g)
+{
+	const Synod__Definition__Sync *sync = apply_sync(a);
+
+	if (!sync || sync->mirrored_id != apply_connection(a))
+		return;
+	for (size_t i = 0; i < g->n; i++) {
+		const char *column =
+			uncast_find_inherited(a->spec, &g->rows[i]);
+
+		if (column)
+			notice_raise(a, g->rows[i].table->table->id,
+				     UNCAST_NOTICE, column);
+	}
+}
+
 static struct write_result send_attempt(struct apply *a, struct err *e)
 {
 	struct write_stage *w = a->write;
@@ -150,6 +167,7 @@ static struct write_result send_attempt(struct apply *a, struct err *e)
 	for (size_t i = 0; apply_uses_adapter(a) && i < group->n; i++)
 		a->sent[i].wants_replaced |=
 			overwrite_may_replace_unread(a, &a->sent[i]);
+	raise_cast_notices(a, group);
 	if (!notice_commit(a))
 		return write_waits(APPLY_WAIT_US);
 	/* A write can commit and still fail, so the monitor hears of it
