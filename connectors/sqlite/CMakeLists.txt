@@ -7,6 +7,6 @@ synod_module(synod_sqlite
           columns.c verify.c rekey.c remade.c objects.c replaced.c
           reader.c alter.c purge.c apply.c apply_plan.c apply_watch.c applied.c
           checkpoint.c client.c codec.c applied_form.c applied_sql.c
-          rival.c moment.c newer.c numbers.c foreign.c orphans.c
+          rival.c moment.c newer.c unchecked.c numbers.c foreign.c orphans.c
           catalog.c look.c statement.c heir.c group.c check.c check_trigger.c
   NEEDS synod_connectors synod_base synod_proto PkgConfig::SQLITE3)

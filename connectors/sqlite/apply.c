@@ -9,6 +9,7 @@
 #include "connectors/sqlite/key.h"
 #include "connectors/sqlite/numbers.h"
 #include "connectors/sqlite/reader.h"
+#include "connectors/sqlite/unchecked.h"
 #include "proto/definition.pb-c.h"
 
 /* -- tables ---------------------------------------------------------------- */
@@ -325,6 +326,8 @@ static int write_in_turn(struct apply_handle *h, const struct apply_group *g,
 		sqlite_db_rollback(h->db);
 	if (!g->has_begun)
 		rc = begin_group(h, g, rejects, e);
+	if (rc == 0 && h->is_unchecked)
+		rc = sqlite_unchecked_note(h, g, e);
 	if (rc == 0) {
 		sqlite_applied_learn(h, g);
 		rc = sqlite_numbers_pass(h, g, e);

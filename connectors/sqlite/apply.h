@@ -86,6 +86,8 @@ struct apply_handle {
 	int64_t known, known_of;
 	bool is_application; /* as in apply_setup */
 	bool may_mark;
+	bool is_unchecked; /* the open transaction is written without that check
+			    */
 	sqlite3_stmt *newer;
 	/* What the last look at the numbers found: numbers.c. */
 	const struct applied *misnumbered;

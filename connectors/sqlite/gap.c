@@ -13,6 +13,7 @@
  * Before level 5, a table without a load is paused instead. */
 #include "connectors/common/stream/resync.h"
 #include "connectors/sqlite/capture.h"
+#include "connectors/sqlite/unchecked.h"
 #include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
@@ -116,6 +117,9 @@ static int leave(struct capture_handle *h, struct position *old,
 					 e);
 		new->wants_echoes = true;
 	}
+	if (rc == 0 && what == POSITION_RESTORING &&
+	    old->incarnation == (uint64_t)h->record.incarnation)
+		rc = sqlite_unchecked_report(h, old, e);
 	if (rc == 0)
 		rc = leave_tables(h, old, what, new, e);
 	*is_rewound = what == POSITION_RESTORING;

@@ -127,6 +127,7 @@ static void reject_newer(const struct apply_group *g, uint32_t table_id,
 	}
 }
 
+/* Returns 1 if the capture is too far behind. */
 static int look_for_newer(struct apply_handle *h, const struct apply_group *g,
 			  struct apply_rejects *rejects, struct err *e)
 {
@@ -150,7 +151,7 @@ static int look_for_newer(struct apply_handle *h, const struct apply_group *g,
 	}
 	(void)sqlite3_reset(h->newer);
 	value_buf_free(&key);
-	return rc < 0 ? rc : 0;
+	return rc;
 }
 
 int sqlite_newer_find(struct apply_handle *h, const struct apply_group *g,
@@ -158,10 +159,13 @@ int sqlite_newer_find(struct apply_handle *h, const struct apply_group *g,
 {
 	int rc = find_capture(h, e);
 
-	if (rc || g->has_begun || g->goes_on || !h->capture.id ||
-	    h->known_of != h->capture.incarnation)
+	h->is_unchecked = false;
+	if (rc || !h->capture.id || h->known_of != h->capture.incarnation)
 		return rc;
-	rc = look_for_newer(h, g, rejects, e);
+	rc = g->goes_on ? 1 : look_for_newer(h, g, rejects, e);
+	h->is_unchecked = rc > 0 || g->writes_over;
+	if (rc > 0)
+		return 0;
 	if (rc == 0 && rejects->n)
 		rc = err_set(e, ERR_DATA,
 			     "%zu rows were concurrently modified in the "

@@ -135,11 +135,71 @@ static void test_marks_come_with_the_echo(void **state)
 	end(&p);
 }
 
+static void note_loss(void *ctx, uint32_t table_id, const char *text)
+{
+	*(uint32_t *)ctx = table_id;
+}
+
+/* Deletes all records. Returns the table that is then reported, or 0. */
+static uint32_t lose_records(struct pair *p)
+{
+	struct capture_setup setup = fixture_capture_setup(&p->f, 2);
+	struct value_buf to = {0};
+	struct err e = {0};
+	uint32_t table_id = 0;
+	bool is_rewound = false;
+
+	connector_sqlite.capture.close(p->capture);
+	fixture_exec(&p->f, "DELETE FROM _synod_1_change");
+	setup.callbacks.ctx = &table_id;
+	setup.callbacks.report_loss = note_loss;
+	if (connector_sqlite.capture.open(&setup, &p->capture, &e) ||
+	    connector_sqlite.capture.leave_gap(p->capture,
+					       value_buf_view(&p->f.position),
+					       &to, &is_rewound, &e))
+		fail_msg("%s", e.text);
+	value_buf_free(&to);
+	end(p);
+	return table_id;
+}
+
+static void test_unchecked_writes_are_reported_after_a_gap(void **state)
+{
+	static const char one[] = "UPDATE p SET name = 'mine' WHERE id = 2";
+	static const char many[] =
+		"WITH n(i) AS (VALUES (3) UNION SELECT i + 1 FROM n WHERE i < 600) "
+		"REPLACE INTO p SELECT i, 'mine' FROM n UNION VALUES (2, 'mine')";
+	static const struct {
+		const char *sql;
+		bool writes_over, is_captured;
+		uint32_t reported;
+	} cases[] = {{one, true, false, 1},
+		     {many, false, false, 1},
+		     {one, true, true, 0},
+		     {"SELECT 1", true, false, 0},
+		     {"INSERT INTO p VALUES (3, 'mine')", false, false, 0}};
+
+	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+		struct apply_group g = {.writes_over = cases[i].writes_over};
+		struct apply_rejects rejects;
+		struct pair p;
+
+		begin(&p);
+		fixture_exec(&p.f, cases[i].sql);
+		assert_int_equal(write_both(&p, &g, &rejects), 0);
+		if (cases[i].is_captured)
+			(void)fixture_poll(&p.f, p.capture, 1000);
+		assert_int_equal(lose_records(&p), cases[i].reported);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_rows_changed_just_now_are_told),
 		cmocka_unit_test(test_marks_come_with_the_echo),
+		cmocka_unit_test(
+			test_unchecked_writes_are_reported_after_a_gap),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
