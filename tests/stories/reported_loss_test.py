@@ -7,7 +7,7 @@ import time
 
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
 from harness.story import BUILD
-from lost_position_test import drop_triggers
+from lost_position_test import StreamLink, drop_slot, drop_triggers
 from warehouse_cascade_test import DuckdbTarget
 
 LINES, LOST_LINE = 200, 77  # The apply task samples only the first and last rows.
@@ -143,6 +143,72 @@ class ConflictJournal(LossStory):
         wait_until(lambda: "gap_healed" in self.events(), "the resynchronization")
         self.assertIn("cascade_unverified", self.events())
         self.expect_notice("sale", "a", "the conflict journal may lack some of the rows")
+
+    def begin_sales(self, a, actions, **options_of_a):
+        """Sale 1 of each table belongs to no shop, and both captures have passed it."""
+        b = Sqlite(self, "b")
+        for db in a, b:
+            create(db, "shop")
+            for table, action in actions.items():
+                db.sql(f"CREATE TABLE {table} (id integer PRIMARY KEY, parent integer DEFAULT NULL"
+                       f" REFERENCES shop (id) ON DELETE {action})")
+        a.sql("INSERT INTO shop (id) VALUES (77)"
+              + "".join(f"; INSERT INTO {table} (id) VALUES (1)" for table in actions))
+        self.cluster = Cluster(self)
+        self.define(b, a, {"between": ["a", "b"], "tables": ["shop", *actions]}, **options_of_a)
+        self.wait_equal(lambda: ids(b, "shop"), [77])
+        for n, (writer, reader) in enumerate([(b, a), (a, b)] * 2):
+            writer.sql(f"UPDATE shop SET n = {n}")
+            self.wait_equal(lambda db=reader: db.value("SELECT n FROM shop"), str(n))
+        self.cluster.kill("n1")
+        return b
+
+    def expect_journaled_reference(self):
+        wait_until(lambda: "gap_healed" in self.events(), "the resynchronization")
+        conflict, = wait_until(lambda: [c for c in self.cluster.ctl("conflict", "list", "--all")["result"]
+                                        if c["table"].endswith("sale")], "the journal's entry")
+        self.assertRegex(self.cluster.run("conflict", "show", conflict["id"], "-o", "table").stdout,
+                         r"parent\s+NULL\s+77")
+
+    def test_cleared_reference_is_journaled(self):
+        lost = Sqlite(self, "lost")
+        other = self.begin_sales(lost, {"sale": "SET NULL"})
+        drop_triggers(lost)
+        lost.sql("UPDATE sale SET parent = 77")
+        other.sql("DELETE FROM shop")
+        self.cluster.start("n1")
+        self.expect_journaled_reference()
+        self.assertEqual(lost.sql("SELECT parent FROM sale"), [(None,)])
+        self.assertEqual(self.notices(), [])
+
+    def delete_before_the_capture_works(self):
+        late = Postgres(self).database("late")
+        link = StreamLink(self.sandbox, late.server.port)
+        other = self.begin_sales(late, {"sale": "SET NULL", "visit": "SET DEFAULT"}, port=link.port)
+        late.sql("UPDATE sale SET parent = 77; UPDATE visit SET parent = 77")
+        other.sql("DELETE FROM shop")
+        link.swallows_stream = True
+        self.cluster.start("n1")
+        self.wait_equal(lambda: ids(late, "shop"), [])
+        self.assertIn("cascade_unverified", self.events())
+        self.assertEqual(self.notices(), [])
+        self.cluster.kill("n1")
+        link.swallows_stream = False
+        return late, other
+
+    def test_gap_that_is_noticed_after_the_delete_is_reported(self):
+        late, _ = self.delete_before_the_capture_works()
+        drop_slot(late)
+        self.cluster.start("n1")
+        self.expect_journaled_reference()
+        self.expect_notice("visit", "b", "before a gap in capture was noticed")
+
+    def test_late_capture_without_a_gap_is_no_loss(self):
+        late, other = self.delete_before_the_capture_works()
+        late.sql("INSERT INTO shop (id) VALUES (78)")
+        self.cluster.start("n1")
+        self.wait_equal(lambda: ids(other, "shop"), [78])
+        self.assertEqual(self.notices(), [])
 
 
 class Replay(LossStory):

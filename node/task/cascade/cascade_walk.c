@@ -72,8 +72,7 @@ static void choose_edges(struct cascade_walk *w)
 		struct walk_table *child = &w->tables[edge->child];
 
 		if (!is_wanted[edge->child] || child->is_truncated ||
-		    !is_searchable(g, edge) ||
-		    (w->setup.only_deletes && !cascade_edge_deletes(edge)))
+		    !is_searchable(g, edge))
 			continue;
 		struct walk_edge *out = &w->edges[w->n_edges++];
 

@@ -63,7 +63,6 @@ struct cascade_setup {
 	/* A flag for each table, or NULL for all. Only the foreign keys that
 	 * lead to these tables are followed. It is read only at the start. */
 	const bool *is_wanted;
-	bool only_deletes; /* SET NULL and SET DEFAULT are not followed */
 	/* cascade_row.write must be exact for rows that a foreign key reaches.
 	 * That costs more queries if a collation matches different texts. */
 	bool wants_causes;

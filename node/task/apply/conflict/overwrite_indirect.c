@@ -1,7 +1,7 @@
 /*
- * Reports the rows that a group removes without naming them, by a TRUNCATE or
- * by a foreign key's cascade, while the target's capture may have missed
- * writes. overwrite.c does the same for the rows that a change names.
+ * Reports the rows that a group removes or changes without naming them, by a
+ * TRUNCATE or by a foreign key's action, while the target's capture may have
+ * missed writes. overwrite.c does the same for the rows that a change names.
  *
  * A cascade walk finds them. It continues over as many steps of the task as it
  * needs, and the ledger takes each step's reports before the next one reads
@@ -28,7 +28,8 @@ enum {
 	STEP_US = 100 * 1000,
 	/* The reports of one transaction may fill this fraction of a store. */
 	QUOTA_DIVISOR = 8,
-	REPORT_BYTES = 128, /* about what a report takes besides its row */
+	REPORT_BYTES = 128,  /* about what a report takes besides its row */
+	NTH_FIRST = 1 << 30, /* after all rows of an entry */
 	GRAPH_US = 60 * 1000 * 1000, /* lifetime of the cached foreign keys */
 };
 
@@ -95,13 +96,18 @@ bool overwrite_has_indirect(struct apply *a)
 	return x && x->walk;
 }
 
+static bool is_captured_table(const struct connector_table *t)
+{
+	return t->is_two_way && t->side->is_source;
+}
+
 /* -- warnings -------------------------------------------------------------- */
 static void warn_of_cascade(struct apply *a, const char *why)
 {
 	task_event(
 		a->ports, "cascade_unverified", NULL,
 		"%.64s: deleting rows during a resynchronization; "
-		"rows that a foreign key deletes with them are not all in the conflict journal, "
+		"rows that a foreign key deletes or changes are not all in the conflict journal, "
 		"so keep your latest backup: %.80s",
 		catalog_name(a->spec->catalog, apply_connection(a), ""), why);
 }
@@ -111,12 +117,40 @@ static void raise_unjournaled(struct apply *a, uint32_t table_id)
 	notice_raise(
 		a, table_id,
 		"a delete or TRUNCATE was applied during a resynchronization, "
-		"and the conflict journal may lack some of the rows that it removed; "
+		"and the conflict journal may lack some of the rows that it removed or changed; "
 		"keep your latest backup");
 }
 
-/* A capture that is only unproven usually turns out to have missed nothing, so
- * that does not justify a notice. */
+/* A capture that is only unproven usually turns out to have missed nothing. So
+ * this leaves the notice to the ledger, which raises it if a gap precedes the
+ * echo of this row of the group. The report's key has no meaning. */
+static void report_unjournaled(struct apply *a, const struct connector_table *t,
+			       size_t cause)
+{
+	const struct value no_key = {.state = VALUE_SET, .type = VALUE_TEXT};
+	struct overwrite *o = &a->conflict->overwrite;
+	struct value_buf key = {0}, absent = {0};
+
+	if (a->spec->level < LEVEL_GUARDED_WRITES || !is_captured_table(t))
+		return;
+	change_key(&key, &no_key, 1);
+	change_encode(&absent,
+		      &(struct change_row){.op = CHANGE_ABSENT,
+					   .table_id = t->table->id,
+					   .key = value_buf_view(&key)});
+	const struct overwritten report = {
+		.existing = value_buf_view(&absent),
+		.result = value_buf_view(&absent),
+		.origin = overwrite_origin_of_risk(RISK_UNPROVEN)};
+
+	if (overwrite_note_report(a, &a->group.rows[cause], &report))
+		dlq_report_overwrite(a, cause,
+				     NTH_FIRST + o->n_taken++ % NTH_FIRST,
+				     &report, o->read_index);
+	value_buf_free(&absent);
+	value_buf_free(&key);
+}
+
 static bool is_gap_certain(const struct apply *a, const struct cascade_row *row)
 {
 	const struct indirect *x = a->conflict->overwrite.indirect;
@@ -153,6 +187,9 @@ static void warn_of_row(struct apply *a, const struct cascade_row *row,
 
 	if (is_gap_certain(a, row))
 		raise_unjournaled(a, a->tables.list[place].table->id);
+	else
+		report_unjournaled(a, &a->tables.list[place],
+				   x->removals[0].row);
 	if (!is_truncate) {
 		warn_of_cascade(a, why);
 		return;
@@ -171,11 +208,6 @@ static enum overwrite_risk higher_risk(enum overwrite_risk a,
 				       enum overwrite_risk b)
 {
 	return a > b ? a : b;
-}
-
-static bool is_captured_table(const struct connector_table *t)
-{
-	return t->is_two_way && t->side->is_source;
 }
 
 /*
@@ -317,13 +349,20 @@ static enum overwrite_risk list_writes(struct overwrite_check *c,
 static void warn_of_unknown_keys(struct apply *a, const char *why)
 {
 	const struct target_group *g = &a->group;
+	const bool is_certain = find_any_risk(a) == RISK_SOURCE;
+	const struct connector_table *last = NULL;
 
 	warn_of_cascade(a, why);
-	if (find_any_risk(a) != RISK_SOURCE)
-		return;
-	for (size_t i = 0; i < g->n_complete; i++)
-		if (!g->is_excluded[i] && is_delete(&g->rows[i]))
+	for (size_t i = 0; i < g->n_complete; i++) {
+		if (g->is_excluded[i] || !is_delete(&g->rows[i]) ||
+		    g->rows[i].table == last)
+			continue;
+		last = g->rows[i].table;
+		if (is_certain)
 			raise_unjournaled(a, g->rows[i].change.table_id);
+		else
+			report_unjournaled(a, last, i);
+	}
 }
 
 /* If the foreign keys cannot be read, the graph has no edges. */
@@ -382,7 +421,6 @@ static void start_walk(struct overwrite_check *c, struct indirect *x)
 					.writes = x->writes,
 					.n_writes = x->n_writes,
 					.is_wanted = is_wanted,
-					.only_deletes = true,
 					.wants_causes = true});
 	free(is_wanted);
 }
@@ -428,24 +466,25 @@ int overwrite_begin_indirect(struct overwrite_check *c, struct err *e)
 }
 
 /* -- reporting ------------------------------------------------------------- */
-/* Encodes the row as a READ in the form of the log. A value that cannot be read
- * is left out. */
+/* Encodes the row as a READ in the form of the log, as it is or as SET NULL
+ * will leave it. A value that cannot be read is left out. */
 static int encode_row(struct apply *a, const struct cascade_row *row,
-		      struct value_buf *out, struct err *e)
+		      bool is_cleared, struct value_buf *out, struct err *e)
 {
+	const Synod__Definition__Table *t = a->tables.list[row->table].table;
 	const uint32_t n = row->before.n_values;
 	struct value *values = mem_zero(n + 1, sizeof *values);
 
 	for (uint32_t i = 0; i < n; i++)
 		if (row->before.values[i].state != VALUE_UNREAD)
-			values[i] = row->before.values[i];
-	change_encode(out,
-		      &(struct change_row){
-			      .op = CHANGE_READ,
-			      .table_id = a->tables.list[row->table].table->id,
-			      .key = row->before.key,
-			      .values = values,
-			      .n_values = n});
+			values[i] = is_cleared && t->fields[i]->is_nullable
+					    ? row->after[i]
+					    : row->before.values[i];
+	change_encode(out, &(struct change_row){.op = CHANGE_READ,
+						.table_id = t->id,
+						.key = row->before.key,
+						.values = values,
+						.n_values = n});
 	free(values);
 	return convert_change(a->convert, out, e);
 }
@@ -474,14 +513,14 @@ static enum overwrite_risk risk_of_removed(const struct apply *a,
 static void report_existing(struct apply *a, const struct cascade_row *row,
 			    const struct overwritten *report)
 {
-	enum { NTH_FIRST = 1 << 30 }; /* after all rows of an entry */
 	struct overwrite *o = &a->conflict->overwrite;
 	const size_t cause = o->indirect->removals[row->write].row;
 
 	if (!overwrite_note_report(a, &a->group.rows[cause], report))
 		return;
 	o->n_indirect++;
-	o->indirect_bytes += report->existing.len + REPORT_BYTES;
+	o->indirect_bytes +=
+		report->existing.len + report->result.len + REPORT_BYTES;
 	if (is_journal_full(o))
 		warn_of_row(a, row, "they are more than the journal can hold");
 	else
@@ -490,22 +529,39 @@ static void report_existing(struct apply *a, const struct cascade_row *row,
 				     report, o->read_index);
 }
 
+/* A source that logs the effects of SET NULL sends them as ordinary updates,
+ * which overwrite.c has checked. */
+static bool is_updated_by_group(const struct apply *a,
+				const struct cascade_row *row)
+{
+	return overwrite_has_digest(
+		a->conflict->overwrite.written,
+		task_row_digest(a->tables.list[row->table].table->id,
+				row->before.key));
+}
+
 static void report_row(struct apply *a, const struct cascade_row *row)
 {
 	const enum overwrite_risk risk = risk_of_removed(a, row);
-	struct value_buf buf = {0};
+	struct value_buf buf = {0}, result = {0};
 	struct err why = {0};
 
-	if (risk == RISK_UNKNOWN)
+	if (risk == RISK_UNKNOWN ||
+	    (row->after && (row->is_repeated || is_updated_by_group(a, row))))
 		return;
-	if (encode_row(a, row, &buf, &why))
+	if (row->after && row->edge->action == FOREIGN_KEY_SET_DEFAULT)
+		warn_of_row(a, row, "the result of SET DEFAULT is not known");
+	else if (encode_row(a, row, false, &buf, &why) ||
+		 (row->after && encode_row(a, row, true, &result, &why)))
 		warn_of_row(a, row, SCRUB(a->spec->catalog, &why));
 	else
 		report_existing(
 			a, row,
 			&(struct overwritten){
 				.existing = value_buf_view(&buf),
+				.result = value_buf_view(&result),
 				.origin = overwrite_origin_of_risk(risk)});
+	value_buf_free(&result);
 	value_buf_free(&buf);
 }
 

@@ -103,7 +103,9 @@ static bool send_difference(struct apply *a, struct dlq_entry *l)
 			d.read_index = l->read_index;
 		d.ordinal = l->nth;
 		d.origin = l->origin;
-		if (encode_cascaded(row, l, &cascaded))
+		if (l->result.len)
+			d.change = codec_lend(value_buf_view(&l->result));
+		else if (encode_cascaded(row, l, &cascaded))
 			d.change = codec_lend(value_buf_view(&cascaded));
 	}
 	const bool is_sent = proposal_send(a, &l->proposal, &d.base);

@@ -550,4 +550,8 @@ void dlq_report_overwrite(struct apply *a, size_t row, uint32_t nth,
 						   .table_id = c->table_id,
 						   .key = c->key});
 	change_take_cargo(&l->existing, task_apart_min(a->spec), &l->cargo);
+	if (!report->result.len)
+		return;
+	value_buf_set(&l->result, report->result);
+	change_take_cargo(&l->result, task_apart_min(a->spec), &l->cargo);
 }

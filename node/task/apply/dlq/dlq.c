@@ -55,6 +55,7 @@ void dlq_clear(struct apply *a)
 
 	for (size_t i = 0; i < l->n; i++) {
 		value_buf_free(&l->list[i].existing);
+		value_buf_free(&l->list[i].result);
 		cargo_list_free(&l->list[i].cargo);
 	}
 	l->n = 0;

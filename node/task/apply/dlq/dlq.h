@@ -56,6 +56,8 @@ bool dlq_has_key(const struct apply *a, const struct apply_row *row,
 
 struct overwritten {
 	struct bytes existing; /* the target's row as a READ, or empty */
+	/* If not empty, the ledger gets this in place of the group's change. */
+	struct bytes result;
 	Synod__Command__Difference__Origin origin;
 };
 

@@ -28,6 +28,7 @@ struct dlq_entry {
 	bool is_written;
 	/* These are the arguments of dlq_report_overwrite(). */
 	uint32_t nth;
+	struct value_buf result;
 	Synod__Command__Difference__Origin origin;
 	uint64_t read_index;
 };

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/check.h"
+#include "cluster/core/alerts/loss.h"
 #include "cluster/core/ledger/backfill/inner.h"
 #include "cluster/core/ledger/conflict/initial.h"
 #include "cluster/core/ledger/erasure/erasure.h"
@@ -344,6 +345,29 @@ static void decide_overwritten(struct ledger_turn *t, uint32_t target_id,
 		turn_save(t, r);
 }
 
+/* An ABSENT that replaces an ABSENT stands for the rows of a table that the
+ * apply task could not report. They are a loss only if the target had a gap.
+ * Returns false for any other report. */
+static bool decide_unreported(struct ledger_turn *t, uint32_t target_id,
+			      const struct difference *d)
+{
+	const struct loss loss = {.table_id = t->table->table->id,
+				  .connection_id = target_id,
+				  .time_us = t->time_us};
+
+	if (t->w->level < LEVEL_GUARDED_WRITES ||
+	    image_op(d->came) != CHANGE_ABSENT || !image_is_delete(d->existing))
+		return false;
+	if (d->origin != ORIGIN_HEAL || (uncaptured_is_possible(t, target_id) &&
+					 d->index > turn_seen(t, target_id)))
+		(void)loss_raise(
+			t->w, &loss,
+			"a delete or TRUNCATE was applied before a gap in capture was noticed, "
+			"and the conflict journal may lack some of the rows that it removed or changed; "
+			"keep your latest backup");
+	return true;
+}
+
 /* Copies a change into buf in the form of a version's image. */
 static struct bytes copy_image(struct value_buf *buf, struct bytes whole)
 {
@@ -386,12 +410,12 @@ void difference_resolve(struct ledger_turn *t,
 			d.origin = has_other_writer(t, target_id, &d)
 					   ? ORIGIN_HEAL
 					   : ORIGIN_RESTORE;
-		if (is_overwritten)
-			decide_overwritten(t, target_id, &d);
-		else if (d.origin == ORIGIN_LINK)
+		if (!is_overwritten && d.origin == ORIGIN_LINK)
 			decide_link(t, target_id, d);
-		else
+		else if (!is_overwritten)
 			decide_difference(t, target_id, &d);
+		else if (!decide_unreported(t, target_id, &d))
+			decide_overwritten(t, target_id, &d);
 	} else if (!is_overwritten) {
 		successor_report(t->w, c.table_id, t->time_us);
 	}
