@@ -134,6 +134,31 @@ class ParallelLoad(Story):
         server = Mariadb(self)
         self.load(server.database("a"), server.database("b"), self.freeze)
 
+    def check_sessions_make_no_edits(self, source, target):
+        """A cutover compares all rows again only after a write of another client."""
+        def count_sessions():
+            return int(target.value(SESSIONS[kind(target)]))
+
+        definition = self.start(source, target)
+        self.cluster.apply(json.dumps(definition), wait=False)
+        wait_until(lambda: count_sessions() >= 5, "the sessions of the load")
+        self.wait_equal(lambda: int(target.value("SELECT count(*) FROM t")), N_ROWS)
+        wait_until(lambda: count_sessions() < 4, "the end of those sessions")
+        self.cluster.ctl("verify", "run", "s")
+        done = self.cluster.run("sync", "cutover", "s", cwd=self.dir)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertNotIn("comparing all rows", done.stderr)
+
+        target.sql("UPDATE t SET n = 1 WHERE id = 2")
+        self.assertIn("comparing all rows",
+                      self.cluster.run("sync", "cutover", "s", cwd=self.dir).stderr)
+
+    def test_the_sessions_make_no_edits_in_postgres(self):
+        self.check_sessions_make_no_edits(Mariadb(self).database("a"), Postgres(self).database("b"))
+
+    def test_the_sessions_make_no_edits_in_mariadb(self):
+        self.check_sessions_make_no_edits(Postgres(self).database("a"), Mariadb(self).database("b"))
+
     def test_a_rejected_row_costs_only_itself(self):
         source, target = Mariadb(self).database("a"), Postgres(self).database("b")
         definition = self.start(source, target, rate=1000000)

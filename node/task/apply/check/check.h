@@ -67,6 +67,11 @@ void monitor_rolled_back(struct apply *a, const struct apply_group *g);
 /* -- write_count.c --------------------------------------------------------- */
 /* Counts the target's writes if that is due. Errors are the target's. */
 int write_count_step(struct apply *a, struct err *e);
+/* Identifies the last count. It is 0 if this session has made none. */
+uint64_t write_count_index(const struct apply *a);
+/* Takes the counts of another session of the task, which has written only since
+ * the last count. The next count does not take its writes for edits. */
+void write_count_expect(struct apply *a, const struct apply_writes *writes);
 /* Shortens a wait to the time at which the next step is due. */
 int64_t write_count_wait_us(const struct apply *a, int64_t wait_us);
 

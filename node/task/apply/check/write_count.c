@@ -192,6 +192,19 @@ int write_count_step(struct apply *a, struct err *e)
 	return count_writes(a, e);
 }
 
+uint64_t write_count_index(const struct apply *a)
+{
+	return a->check->write_count.counted_index;
+}
+
+void write_count_expect(struct apply *a, const struct apply_writes *writes)
+{
+	struct write_count *x = &a->check->write_count;
+
+	for (size_t i = 0; i < x->n; i++)
+		x->tables[i].n_foreign += writes[i].n_own;
+}
+
 int64_t write_count_wait_us(const struct apply *a, int64_t wait_us)
 {
 	const struct write_count *x = &a->check->write_count;

@@ -47,7 +47,8 @@ struct parallel_load {
 	pthread_mutex_t lock; /* protects n_sessions from an interrupt */
 	struct load_session *sessions[LOAD_SESSIONS_MAX];
 	size_t n_sessions;
-	uint64_t n_rows; /* that the task has got from loads */
+	uint64_t last_count; /* write_count_index() when they were opened */
+	uint64_t n_rows;     /* that the task has got from loads */
 	int64_t used_us;
 	struct load_trial trial;
 	double serial_rate; /* in rows for each microsecond */

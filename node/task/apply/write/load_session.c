@@ -18,6 +18,7 @@ struct load_session {
 	struct apply_handle *handle;
 	enum session_state state;
 	struct apply_group call;
+	struct apply_writes *counts; /* if set, the call is a count instead */
 	bool is_closing;
 };
 
@@ -43,6 +44,20 @@ static void publish_handle(struct load_session *s, struct apply_handle *h)
 	thread_unlock(&s->lock);
 }
 
+static int run_call(struct load_session *s, struct apply_handle *h,
+		    struct err *e)
+{
+	const struct connector_apply *target = &s->connector->apply;
+	struct apply_rejects rejects = {0};
+
+	if (s->counts)
+		return target->monitor.count_writes(h, s->counts, e) < 0;
+	const int rc = target->submit(h, &s->call, &rejects, e);
+
+	apply_rejects_clear(&rejects);
+	return rc;
+}
+
 /* The task's own session repeats a failed write, and reports the cause. */
 static void *run_load_session(void *ctx)
 {
@@ -54,12 +69,8 @@ static void *run_load_session(void *ctx)
 	int rc = target->open(&s->setup, &h, &index, &e);
 
 	publish_handle(s, h);
-	while (await_next_call(s, rc)) {
-		struct apply_rejects rejects = {0};
-
-		rc = target->submit(h, &s->call, &rejects, &e);
-		apply_rejects_clear(&rejects);
-	}
+	while (await_next_call(s, rc))
+		rc = run_call(s, h, &e);
 	publish_handle(s, NULL);
 	target->close(h);
 	return NULL;
@@ -119,11 +130,13 @@ bool load_session_is_idle(struct load_session *s)
 	return is_idle;
 }
 
-static void start_call(struct load_session *s, struct apply_group call)
+static void start_call(struct load_session *s, struct apply_group call,
+		       struct apply_writes *counts)
 {
 	thread_lock(&s->lock);
 	CHECK(s->state == SESSION_IDLE);
 	s->call = call;
+	s->counts = counts;
 	s->state = SESSION_BUSY;
 	pthread_cond_broadcast(&s->changed);
 	thread_unlock(&s->lock);
@@ -133,12 +146,18 @@ void load_session_write(struct load_session *s, const struct apply_row *rows,
 			size_t n)
 {
 	start_call(s,
-		   (struct apply_group){.rows = rows, .n = n, .goes_on = true});
+		   (struct apply_group){.rows = rows, .n = n, .goes_on = true},
+		   NULL);
 }
 
 void load_session_commit(struct load_session *s)
 {
-	start_call(s, (struct apply_group){.has_begun = true});
+	start_call(s, (struct apply_group){.has_begun = true}, NULL);
+}
+
+void load_session_count(struct load_session *s, struct apply_writes *out)
+{
+	start_call(s, (struct apply_group){0}, out);
 }
 
 bool load_session_await(struct load_session *s)

@@ -27,6 +27,8 @@ bool load_session_is_idle(struct load_session *s);
 void load_session_write(struct load_session *s, const struct apply_row *rows,
 			size_t n);
 void load_session_commit(struct load_session *s);
+/* Calls apply_monitor.count_writes. No transaction may be open. */
+void load_session_count(struct load_session *s, struct apply_writes *out);
 /* Waits for that call. Returns false if the session has failed. */
 bool load_session_await(struct load_session *s);
 

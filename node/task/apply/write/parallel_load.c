@@ -14,6 +14,7 @@
 #include "base/digest_set.h"
 #include "base/thread.h"
 #include "connectors/interface/connector.h"
+#include "node/task/apply/check/check.h"
 #include "node/task/apply/refill/refill.h"
 #include "node/task/apply/target/target.h"
 #include "node/task/apply/write/internal.h"
@@ -88,6 +89,28 @@ void parallel_load_interrupt(struct apply *a)
 	thread_unlock(&p->lock);
 }
 
+/* Keeps the sessions' writes from counting as another client's edits, which
+ * would make a cutover compare the tables again. Call it between two groups,
+ * before the sessions end. After a count, part of them is counted already. */
+static void claim_session_writes(struct apply *a)
+{
+	const struct parallel_load *p = &a->write->load;
+
+	if (!p->last_count || p->last_count != write_count_index(a))
+		return;
+	for (size_t i = 0; i < p->n_sessions; i++) {
+		if (!load_session_is_idle(p->sessions[i]))
+			continue;
+		struct apply_writes *writes =
+			mem_zero(a->tables.n + 1, sizeof *writes);
+
+		load_session_count(p->sessions[i], writes);
+		if (load_session_await(p->sessions[i]))
+			write_count_expect(a, writes);
+		free(writes);
+	}
+}
+
 int64_t parallel_load_step(struct apply *a, int64_t wait_us)
 {
 	const struct parallel_load *p = &a->write->load;
@@ -95,8 +118,10 @@ int64_t parallel_load_step(struct apply *a, int64_t wait_us)
 
 	if (p->n_sessions && left_us > 0)
 		return left_us < wait_us ? left_us : wait_us;
-	if (p->n_sessions)
+	if (p->n_sessions) {
+		claim_session_writes(a);
 		parallel_load_end(a);
+	}
 	return wait_us;
 }
 
@@ -126,6 +151,7 @@ static int open_sessions(struct apply *a, struct err *e)
 	if (n < 2)
 		return give_up(a);
 	target_describe(a, &setup);
+	a->write->load.last_count = write_count_index(a);
 	for (size_t i = 0; i < n; i++)
 		a->write->load.sessions[i] = load_session_open(k, &setup);
 	set_session_count(a, n);
@@ -337,6 +363,7 @@ static bool wants_sessions(struct apply *a, size_t n_rows)
 	if (!are_workers_set(a) && !measure_rate(a, n_rows, p->was_parallel)) {
 		if (p->n_serial_last < SLOWER_GROUPS_MIN / 2)
 			p->n_serial_last = SLOWER_GROUPS_MIN / 2;
+		claim_session_writes(a);
 		(void)give_up(a);
 	}
 	p->was_parallel = false;
