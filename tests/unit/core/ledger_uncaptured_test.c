@@ -431,6 +431,46 @@ static void test_a_report_is_dropped_if_nothing_was_missed(void **state)
 	assert_int_equal(figures(r).n_conflicts, 0);
 }
 
+/* West's entry makes SET NULL change east's row. The apply task does not know
+ * of a gap, even if the ledger does. */
+static void east_reports_cleared(struct rig *r, uint64_t index)
+{
+	Synod__Command__Difference d = SYNOD__COMMAND__DIFFERENCE__INIT;
+	const struct rig_row before = row_of(TWO(7, 9));
+	const struct rig_row after = row_of(TWO(7, 0));
+	struct value_buf existing = {0}, result = {0};
+
+	rig_encode(&existing, CHANGE_READ, 1, &before);
+	rig_encode(&result, CHANGE_READ, 1, &after);
+	d.task_id = task_apply_id(RIG_PAIR, EAST);
+	d.epoch = rig_epoch(r, d.task_id);
+	d.index = index;
+	d.change = codec_lend(value_buf_view(&result));
+	d.existing = codec_lend(value_buf_view(&existing));
+	d.origin = SYNOD__COMMAND__DIFFERENCE__ORIGIN__HEAL;
+	d.is_overwritten = true;
+	assert_true(rig_take(r, COMMAND(DIFFERENCE, difference, &d)));
+	value_buf_free(&result);
+	value_buf_free(&existing);
+}
+
+static void test_a_cleared_reference_is_journaled_only_in_a_gap(void **state)
+{
+	struct rig *r = *state;
+	uint64_t index = put_update(r, WEST, &TWO(7, 7), TWO(8, 7), 100);
+
+	east_reports_cleared(r, index);
+	echo(r, EAST, index);
+	assert_int_equal(figures(r).n_conflicts, 0);
+
+	index = put_update(r, WEST, &TWO(8, 7), TWO(9, 7), 200);
+	rig_gap(r, EAST, false);
+	east_reports_cleared(r, index);
+	r->resyncing_id = 1;
+	echo(r, EAST, index);
+	assert_journal_keeps(r, TWO(7, 9));
+}
+
 /* East's insert has won against west's delete. West's loaded row then
  * overwrites it, and is what the apply task finds before that delete. */
 static void test_a_row_that_the_authority_loaded_is_no_write(void **state)
@@ -589,6 +629,7 @@ int main(void)
 		TEST(test_a_captured_update_carries_an_uncaptured_one),
 		TEST(test_equal_increments_both_count),
 		TEST(test_a_report_is_dropped_if_nothing_was_missed),
+		TEST(test_a_cleared_reference_is_journaled_only_in_a_gap),
 		TEST(test_a_delete_under_way_does_not_explain_a_missing_row),
 		TEST(test_a_delete_that_is_captured_late_is_one_conflict),
 		TEST(test_a_delete_that_is_never_captured_is_journaled),

@@ -283,6 +283,25 @@ static bool has_other_writer(struct ledger_turn *t, uint32_t target_id,
 	       (vvec_get(&r->vector, target_id) || r->vector.n > 1);
 }
 
+/* Has the target's capture had a gap before the echo of the reported write? */
+static bool is_written_in_gap(struct ledger_turn *t, uint32_t target_id,
+			      const struct difference *d)
+{
+	return uncaptured_is_possible(t, target_id) &&
+	       d->index > turn_seen(t, target_id);
+}
+
+/* A row that SET NULL changes is reported with its new values as a READ. The
+ * gap can have been logged between the task's check and its report. */
+static bool is_cleared_in_gap(struct ledger_turn *t, uint32_t target_id,
+			      const struct difference *d)
+{
+	return t->w->level >= LEVEL_GUARDED_WRITES &&
+	       image_op(d->came) == CHANGE_READ &&
+	       !image_is_delete(d->existing) &&
+	       is_written_in_gap(t, target_id, d);
+}
+
 /* The apply task reports an overwritten row whenever in doubt, because only the
  * capture knows whether writes were missed. ORIGIN_RESTORE means that the
  * target or the change's source lost its position. ORIGIN_EDIT means that the
@@ -301,15 +320,15 @@ static void decide_overwritten(struct ledger_turn *t, uint32_t target_id,
 					     .is_read = true,
 					     .image = d->existing};
 	const bool is_offer = came.op == CHANGE_READ;
-	const bool is_possible = !is_offer &&
-				 uncaptured_is_possible(t, target_id) &&
-				 d->index > turn_seen(t, target_id);
+	const bool is_possible =
+		!is_offer && is_written_in_gap(t, target_id, d);
 	const bool is_backfill = t->w->level >= LEVEL_COMPLETE_LOG &&
 				 came.op == CHANGE_PATCH && came.is_early;
 
 	if (!is_offer && !is_backfill)
 		backfill_take_overwritten(t, target_id, d->existing, d->came);
-	if (!is_possible && d->origin == ORIGIN_HEAL)
+	if (!is_possible && d->origin == ORIGIN_HEAL &&
+	    !is_cleared_in_gap(t, target_id, d))
 		return;
 	if (is_backfill) {
 		backfill_take_replaced(t, target_id, d->existing, d->came);
@@ -358,8 +377,7 @@ static bool decide_unreported(struct ledger_turn *t, uint32_t target_id,
 	if (t->w->level < LEVEL_GUARDED_WRITES ||
 	    image_op(d->came) != CHANGE_ABSENT || !image_is_delete(d->existing))
 		return false;
-	if (d->origin != ORIGIN_HEAL || (uncaptured_is_possible(t, target_id) &&
-					 d->index > turn_seen(t, target_id)))
+	if (d->origin != ORIGIN_HEAL || is_written_in_gap(t, target_id, d))
 		(void)loss_raise(
 			t->w, &loss,
 			"a delete or TRUNCATE was applied before a gap in capture was noticed, "
