@@ -174,8 +174,10 @@ static int find_output(struct kafka_pass *p, const struct event_message *m,
 
 	if (!o->table && kafka_recreated_check_routed(h, o, e))
 		return e->code;
-	if (*out >= h->n_fixed)
+	if (*out >= h->n_fixed) {
 		o->table = p->table;
+		o->table_id = p->table->table->id;
+	}
 	return topic_takes(&o->topic, p->producer->codec, m, e);
 }
 

@@ -32,8 +32,9 @@ struct kafka_output {
 	/* By partition: our last message there, if it may follow the
 	 * checkpoint. */
 	struct event_place *ends;
-	uint64_t id; /* topic_id.h; 0 if it is unknown, or no table writes here
-		      */
+	/* See topic_id.h. It is 0 if it is unknown, or no table writes here. */
+	uint64_t id;
+	uint32_t table_id; /* as in event_lost_topic */
 	/* It needs a record in the checkpoint topic; that was sent. */
 	bool is_written, is_recorded;
 

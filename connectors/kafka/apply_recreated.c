@@ -11,7 +11,6 @@
 #include "connectors/common/event/notice.h"
 #include "connectors/kafka/apply.h"
 #include "connectors/kafka/topic_id.h"
-#include "proto/definition.pb-c.h"
 
 enum { WATCH_MS = 5000, NOTICE_BYTES = 256 };
 
@@ -116,9 +115,8 @@ static int take_id(struct apply_handle *h, struct kafka_output *o, uint64_t id,
 
 	o->id = id;
 	o->is_recorded = false;
-	const int rc = has_lost_own
-			       ? report_recreated(h, o, o->table->table->id, e)
-			       : compare_with_record(h, o, e);
+	const int rc = has_lost_own ? report_recreated(h, o, o->table_id, e)
+				    : compare_with_record(h, o, e);
 
 	return rc ? rc : o->is_written;
 }

@@ -82,6 +82,8 @@ int kafka_outputs_init(struct apply_handle *h, struct err *e)
 		struct kafka_output *o = &h->outputs[at];
 		if (!o->table || t->table->id < o->table->table->id)
 			o->table = t;
+		if (t->table->id > o->table_id)
+			o->table_id = t->table->id;
 	}
 	h->n_fixed = h->n_outputs;
 	return 0;
@@ -441,9 +443,7 @@ int kafka_outputs_record(struct apply_handle *h, struct kafka_producer *p,
 		o->is_recorded = true;
 		rc = kafka_checkpoint_send_topic(
 			p, &h->records, o->name,
-			(struct kafka_topic_record){
-				o->id, o->table ? o->table->table->id : 0},
-			e);
+			(struct kafka_topic_record){o->id, o->table_id}, e);
 	}
 	return rc;
 }

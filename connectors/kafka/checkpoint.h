@@ -61,7 +61,7 @@ int kafka_checkpoint_sweep(struct kafka_producer *p, struct kafka_records *l,
 /* The task has written to a topic. A number that is unknown is 0. */
 struct kafka_topic_record {
 	uint64_t id;       /* of the topic (topic_id.h) */
-	uint64_t table_id; /* of a table whose messages go there */
+	uint64_t table_id; /* as in event_lost_topic */
 };
 int kafka_checkpoint_send_topic(struct kafka_producer *p,
 				const struct kafka_records *l, const char *name,

@@ -119,7 +119,7 @@ static const char add_script[] = DEFINE_LOST READ_HASH
 struct redis_stream {
 	char *key;
 	uint64_t base;
-	uint32_t table_id; /* of the first table that writes to it */
+	uint32_t table_id; /* as in event_lost_topic */
 };
 
 struct standing {
@@ -224,10 +224,13 @@ static int find_base(struct apply_handle *h, const char *key, uint64_t *base,
 
 static uint32_t table_of_stream(const struct apply_handle *h, const char *key)
 {
+	uint32_t id = 0;
+
 	for (size_t i = 0; i < h->setup.n_tables; i++)
-		if (strcmp(event_topic(h->maker, i), key) == 0)
-			return h->setup.tables[i].table->id;
-	return 0;
+		if (h->setup.tables[i].table->id > id &&
+		    strcmp(event_topic(h->maker, i), key) == 0)
+			id = h->setup.tables[i].table->id;
+	return id;
 }
 
 static int find_stream(struct apply_handle *h, const char *key, size_t *nth,

@@ -106,11 +106,12 @@ class Brokers(Ingest):
 
 
 class Targets(Notices):
-    def stream(self, options):
-        self.db, self.n_rows = Sqlite(self, "db"), 0
-        self.db.sql(f"{ITEM}; {ITEM.replace('item', 'part')}")
+    def stream(self, options, tables=("item", "part")):
+        if not hasattr(self, "db"):
+            self.db, self.n_rows = Sqlite(self, "db"), 0
+            self.db.sql(f"{ITEM}; {ITEM.replace('item', 'part')}")
         self.define({"db": self.db.options(), "bus": options},
-                    {"from": "db", "to": "bus", "tables": ["item", "part"]})
+                    {"from": "db", "to": "bus", "tables": tables})
 
     def insert(self, table="item"):
         self.n_rows += 1
@@ -141,6 +142,20 @@ class Targets(Notices):
         self.insert()
         self.assert_no_notice()
 
+    def remove_table(self, options, replace, text):
+        """A removed table gets no notice, but the table that shared its topic does."""
+        self.stream(options, ["part"])
+        self.stream(options)
+        self.insert()
+        self.stream(options, ["item"])
+        self.cluster.ctl("sync", "wait", "s")
+        self.cluster.kill("n1")
+        replace()
+        self.cluster.start("n1")
+        self.insert()
+        self.assertEqual([notice["table"] for notice in self.notices()], ["item"])
+        self.assertIn(text, self.notices()[0]["text"])
+
 
 class Redis(Targets):
     def test_redis_stream_is_evicted(self):
@@ -157,6 +172,27 @@ class Redis(Targets):
         bus.server.call("XTRIM item MAXLEN 0")
         self.lose_messages(evict, "stream item was evicted or deleted")
 
+    def test_redis_stream_outlives_a_table(self):
+        bus = RedisStreams(self, "redis")
+        bus.open("item")
+        self.remove_table({**bus.options, "stream": "both"},
+                          lambda: bus.server.call("DEL both"), "stream both was evicted")
+
+    def test_redis_stream_outlives_a_primary_key(self):
+        db = Postgres(self).database("shop")
+        db.sql(f"{ITEM}; INSERT INTO item VALUES (1, 0)")
+        bus = RedisStreams(self, "redis")
+        bus.open("item")
+        self.define({"db": db.options(), "bus": bus.options},
+                    {"from": "db", "to": "bus", "tables": ["item"]})
+        self.cluster.ctl("sync", "wait", "s")
+        db.sql("ALTER TABLE item DROP CONSTRAINT item_pkey, ADD PRIMARY KEY (id, n)")
+        wait_until(lambda: "config rev 2" in self.cluster.run("status").stdout, "the new key")
+        self.cluster.kill("n1")
+        bus.server.call("DEL item")
+        self.cluster.start("n1")
+        self.acknowledge("stream item was evicted or deleted")
+
 
 class Kafka(Ingest, Targets, KafkaStory):
     def recreate(self, topic="item"):
@@ -172,6 +208,10 @@ class Kafka(Ingest, Targets, KafkaStory):
         self.recreate("part")
         self.cluster.start("n1")
         self.lose_messages(self.recreate, "topic item was deleted and created again")
+
+    def test_kafka_target_topic_outlives_a_table(self):
+        self.remove_table(json.loads(self.broker.connection(topic="both")),
+                          lambda: self.recreate("both"), "topic both was deleted")
 
     def test_kafka_routed_topic_is_recreated(self):
         self.stream(json.loads(self.broker.connection(

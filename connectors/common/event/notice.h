@@ -12,12 +12,14 @@ int event_store_notice(const struct apply_setup *setup, uint32_t table_id,
 /* A topic or a stream that has lost all its messages. */
 struct event_lost_topic {
 	const char *name;
-	uint64_t table_id; /* of a table that had written to it */
+	/* At the last write, the highest ID of the tables whose topic it was.
+	 * For a routed topic, the ID of a table that wrote to it. */
+	uint64_t table_id;
 	const char *text;
 };
-/* Raises a notice for that table, and for the others that share the topic. It
- * raises none if the table has left the task: whoever removes a table may
- * delete its topic, and a table that is added again is loaded again. */
+/* Raises a notice for each of those tables that is still replicated. Whoever
+ * removes a table may delete its topic, and a table that is added again is
+ * loaded again. */
 int event_report_lost_topic(const struct event_maker *m,
 			    const struct event_lost_topic *lost, struct err *e);
 
