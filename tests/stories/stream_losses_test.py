@@ -102,6 +102,8 @@ class Brokers(Ingest):
         brokers[0].kill()
         brokers[0].wait()
         bus.serve("/usr/sbin/mosquitto", "-c", "mosquitto.conf")
+        bus.publish(message(3))
+        self.wait_ids(1, 2, 3)
         self.acknowledge("the broker lost Synod's session")
 
 
