@@ -44,12 +44,16 @@ enum {
 	"if tonumber(was[1] or 0) > tonumber(ARGV[1]) then return " \
 	"redis.error_reply('FENCED the task has a newer owner') end "
 
-/* lost(key) returns the ID of the table if its stream is gone. */
+/* lost(key) returns the ID of the table if its stream is gone. XINFO copies the
+ * first and the last entry, which may be large, so XLEN is asked first if the
+ * user may run it. */
 #define DEFINE_LOST                                                          \
 	"local function lost(key) "                                          \
 	" local id = redis.call('HGET', KEYS[1], 'table:' .. key) "          \
 	" if not id or id == '0' then return nil end "                       \
 	" if redis.call('EXISTS', key) == 0 then return id end "             \
+	" if redis.acl_check_cmd and redis.acl_check_cmd('XLEN', key) and "  \
+	"  redis.pcall('XLEN', key) ~= 0 then return nil end "               \
 	" local info = redis.pcall('XINFO', 'STREAM', key) "                 \
 	" for i = 1, #info, 2 do "                                           \
 	"  if info[i] == 'last-generated-id' and info[i + 1] == '0-0' then " \

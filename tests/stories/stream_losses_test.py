@@ -164,13 +164,20 @@ class Redis(Targets):
         def evict():
             bus.server.call("DEL item")
             # Except for the first time, a consumer creates the stream again.
-            if self.n_rows > 3:
+            if self.n_rows > 4:
                 bus.server.call("XGROUP CREATE item readers $ MKSTREAM")
+            # The last time, the user lacks the optional permission.
+            if self.n_rows > 5:
+                bus.server.call("ACL SETUSER default -xlen")
         bus = RedisStreams(self, "redis")
         bus.open("item")
         self.stream(bus.options)
         self.insert("part")
         self.insert()
+        # A write does not read the stream's entries.
+        bus.server.call("CONFIG RESETSTAT")
+        self.insert()
+        self.assertNotIn("xinfo", bus.server.call("INFO commandstats"))
         bus.server.call("XTRIM item MAXLEN 0")
         self.lose_messages(evict, "stream item was evicted or deleted")
 
