@@ -167,6 +167,14 @@ static bool may_be_null(const struct relation_draft *d,
 			 : !is_older(d, now->defined_by);
 }
 
+/* The column has another type, but the catalog names the same transaction as
+ * before. Only Synod's own ALTERs do that (pg_altered_before). */
+static bool is_altered_by_synod(const struct layout_column *old,
+				const struct layout_column *now)
+{
+	return old && now && old->defined_by == now->defined_by;
+}
+
 static int describe_column(struct relation_draft *d, size_t i, struct err *e)
 {
 	const struct pgoutput_column *told = &d->r->columns[i];
@@ -194,9 +202,9 @@ static int describe_column(struct relation_draft *d, size_t i, struct err *e)
 	c->column = column;
 	c->type_oid = told->type_oid;
 	c->type_mod = told->type_mod;
-	/* A new type leaves it 0, so that the rewrite is not taken for one that
-	 * has kept the type (keeps_all_types). */
-	if (has_type(old ? old : now, told))
+	/* An application's new type leaves it 0, so that the rewrite is not
+	 * taken for one that has kept the type (keeps_all_types). */
+	if (has_type(old ? old : now, told) || is_altered_by_synod(old, now))
 		c->defined_by = old ? old->defined_by : now->defined_by;
 	return rc;
 }

@@ -528,6 +528,10 @@ class OnPostgres(RecreatedTables, RejectedVersions, ConvertedColumns, ReusedName
         self.expect_rows("task", (1, "low", "2030-01-01", "t"), (2, "high", "2030-01-02", "t"),
                          (3, "7", "2030-01-03", "t"), (4, None, "2030-01-04", "t"))
 
+    def expect_no_gap_on_the_other_side(self):
+        """Only Synod has altered it, which is no uncaptured write."""
+        self.assertNotRegex(self.cluster.logs(), "task=b/capture .*code=gap")
+
     def test_old_values_fit_the_new_type(self):
         """The migrated side would accept the numbers that the writer's rows still have."""
         self.begin(TASKS)
@@ -536,6 +540,7 @@ class OnPostgres(RecreatedTables, RejectedVersions, ConvertedColumns, ReusedName
             self.wait_equal(lambda: self.b.value("SELECT n FROM task WHERE id = 2"), "n1")
         self.expect_rows("task", *((n + 1, priority, f"n{n}", titles[-1])
                                    for n, priority in enumerate(("low", "high", "7", None))))
+        self.expect_no_gap_on_the_other_side()
 
     def test_other_side_reports_the_type_first(self):
         self.begin(TASKS)
