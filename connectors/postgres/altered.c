@@ -13,8 +13,19 @@
  * An ALTER of ours makes a column wider, and every row is written anew as if
  * somebody had computed it. So a row of our table says: who is in the catalog
  * as the last one to have defined the column (epoch), and who was before
- * (applied_index). */
+ * (applied_index). A row for column number 0 says the same of the table's
+ * storage, because another statement may redefine a column just then. */
 static const char label_cluster[] = "altered";
+
+/* These are SQL for the leaves of table `t`, and for their storage. */
+/* clang-format off */
+#define FROM_LEAVES \
+	"from pg_class where oid = any(case t.relkind when 'p' then " \
+		"array(select relid::oid from pg_partition_tree(t.oid) where isleaf) " \
+		"else array[t.oid] end)"
+#define STORAGE_SUM \
+	"coalesce(sum(coalesce(nullif(reltoastrelid, 0), relfilenode)::bigint), 0)::bigint"
+/* clang-format on */
 
 static void add_label_key(struct sql *sql)
 {
@@ -31,6 +42,19 @@ static void add_columns(const struct altered_label *m, struct sql *sql)
 	sql_add(sql, "a.attrelid = %" PRIu32 " and a.attnum > 0", m->table);
 }
 
+/* SQL for the storage of table `t`, or for what it was before our ALTERs. */
+static void add_labeled_storage(const struct options *o, struct sql *sql)
+{
+	/* clang-format off */
+	pg_sql_add(sql,
+		"(select coalesce(k.applied_index, s.storage) "
+		"from (select " STORAGE_SUM " " FROM_LEAVES ") s (storage) "
+		"left join {%s.%s} k on k.cluster = '%s' "
+			"and k.task = t.oid::bigint * 65536 and k.epoch = s.storage)",
+		o->schema, CHECKPOINT_TABLE, label_cluster);
+	/* clang-format on */
+}
+
 void pg_altered_before(const struct altered_label *m, struct sql *sql)
 {
 	pg_sql_add(
@@ -43,8 +67,14 @@ void pg_altered_before(const struct altered_label *m, struct sql *sql)
 	add_label_key(sql);
 	sql_add(sql, " and k.epoch = a.xmin::text::bigint where ");
 	add_columns(m, sql);
-	sql_add(sql, " on conflict (cluster, task) do update set "
-		     "applied_index = excluded.applied_index; ");
+	sql_add(sql, " union all select '%s', t.oid::bigint * 65536, 0, ",
+		label_cluster);
+	add_labeled_storage(m->options, sql);
+	sql_add(sql,
+		" from pg_class t where t.oid = %" PRIu32
+		" on conflict (cluster, task) do update set "
+		"applied_index = excluded.applied_index; ",
+		m->table);
 }
 
 void pg_altered_behind(const struct altered_label *m, struct sql *sql)
@@ -56,6 +86,13 @@ void pg_altered_behind(const struct altered_label *m, struct sql *sql)
 	add_label_key(sql);
 	sql_add(sql, " and ");
 	add_columns(m, sql);
+	/* clang-format off */
+	pg_sql_add(sql,
+		"; update {%s.%s} k set epoch = (select " STORAGE_SUM " " FROM_LEAVES ") "
+		"from pg_class t where t.oid = %" PRIu32 " "
+		"and k.cluster = '%s' and k.task = t.oid::bigint * 65536",
+		m->options->schema, CHECKPOINT_TABLE, m->table, label_cluster);
+	/* clang-format on */
 }
 
 /* The version of leaf `l` has its file in the low 32 bits. The others change
@@ -140,22 +177,21 @@ int pg_altered_defer_sum(struct session *s, const struct altered_spec *p,
  * table has neither files nor missing values of its own. */
 static void columns_sql(const struct altered_spec *p, struct sql *sql)
 {
-	pg_sql_add(
-		sql,
+	sql_add(sql,
 		"select a.attrelid, a.attnum, a.attname, "
 		"coalesce(k.applied_index, a.xmin::text::bigint), c.files, "
 		"c.storage, c.key_by, a.xmin, a.attisdropped, m.has, m.value, "
 		"c.uniques, case when a.atttypid >= 16384 then " LABELS_SUM
 		" end, a.attnum = any(c.key::int2[]), "
-		"pg_snapshot_xmin(pg_current_snapshot()) from (select "
-		"t.oid, l.*, i.* from pg_class t, lateral "
+		"pg_snapshot_xmin(pg_current_snapshot()) from (select ");
+	add_labeled_storage(p->options, sql);
+	pg_sql_add(
+		sql,
+		" as storage, t.oid, l.*, i.* from pg_class t, lateral "
 		"(select array_agg(oid) as leaves, "
-		"string_agg(relfilenode::text, ' ' order by oid) as files, "
-		"sum(coalesce(nullif(reltoastrelid, 0), relfilenode)::bigint) "
-		"as storage from pg_class where oid = any(case t.relkind when "
-		"'p' then array(select relid::oid from "
-		"pg_partition_tree(t.oid) where isleaf) else array[t.oid] "
-		"end)) l, lateral (select max(xmin::text) filter (where "
+		"string_agg(relfilenode::text, ' ' order by oid) as "
+		"files " FROM_LEAVES
+		") l, lateral (select max(xmin::text) filter (where "
 		"indisprimary) as key_by, "
 		"max((indkey::int2[])[0:indnkeyatts - 1]::text) filter (where "
 		"indisprimary) as key, sum(indexrelid::bigint) as uniques "

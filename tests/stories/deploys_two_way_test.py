@@ -542,6 +542,17 @@ class OnPostgres(RecreatedTables, RejectedVersions, ConvertedColumns, ReusedName
                                    for n, priority in enumerate(("low", "high", "7", None))))
         self.expect_no_gap_on_the_other_side()
 
+    def test_required_column_is_converted_under_a_writer(self):
+        """Synod changes the other side's column with several statements."""
+        self.begin(f"{TASKS}; ALTER TABLE task ALTER n SET NOT NULL, ALTER n SET DEFAULT 0")
+        with self.writer() as titles:
+            self.a.sql("""ALTER TABLE task ALTER n DROP NOT NULL, ALTER n DROP DEFAULT,
+                              ALTER n TYPE text USING 'n' || n""")
+            self.wait_equal(lambda: self.b.value("SELECT n FROM task WHERE id = 2"), "n1")
+        self.expect_rows("task", *((n + 1, priority, f"n{n}", titles[-1])
+                                   for n, priority in enumerate(("low", "high", "7", None))))
+        self.expect_no_gap_on_the_other_side()
+
     def test_other_side_reports_the_type_first(self):
         self.begin(TASKS)
         self.b.sql("ALTER TABLE task ALTER n TYPE text")
