@@ -26,9 +26,9 @@ void uncast_restore(struct value *v);
  * needs a notice, and return the column's name, or NULL. The capture sees the
  * values that it casts itself, and the migrated side's apply task those that
  * were logged before the migration was known. */
-#define UNCAST_NOTICE                                                        \
-	"column %.63s was written on another side while its type was being " \
-	"changed, and those values were only cast; "                         \
+#define UNCAST_NOTICE                                                                 \
+	"column %.63s was written on another side while its type was being changed, " \
+	"and those values were only cast; "                                           \
 	"if the migration had a USING expression, apply it to them yourself"
 struct apply_row;
 /* The change is in the form of the log. */

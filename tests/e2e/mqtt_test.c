@@ -338,9 +338,8 @@ static int capture_once(struct value_buf *logged, bool reaches_log)
 {
 	static char host_name[] = "host", host[] = "127.0.0.1";
 	static char port_name[] = "port";
-	Synod__Definition__Connection c = SYNOD__DEFINITION__CONNECTION__INIT;
-	Synod__Definition__Option options[] = {SYNOD__DEFINITION__OPTION__INIT,
-					       SYNOD__DEFINITION__OPTION__INIT};
+	Synod__Definition__Connection c;
+	Synod__Definition__Option options[2];
 	char port[TEXT_BYTES];
 	int n_losses = 0;
 	const struct capture_setup setup = {
@@ -355,6 +354,9 @@ static int capture_once(struct value_buf *logged, bool reaches_log)
 	struct err e = {0};
 
 	(void)snprintf(port, sizeof port, "%u", broker.port);
+	synod__definition__connection__init(&c);
+	synod__definition__option__init(&options[0]);
+	synod__definition__option__init(&options[1]);
 	options[0].name = host_name;
 	options[0].value = host;
 	options[1].name = port_name;
