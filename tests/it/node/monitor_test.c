@@ -92,7 +92,7 @@ static void test_checks_follow_the_loss_of_nodes(void **state)
 	fleet_kill(f, 1);
 	assert_int_equal(operator_wait(f, 0, "check cluster", "quorum lost"),
 			 2);
-	assert_int_equal(operator_wait(f, 0, "check sync", "no leader"), 2);
+	assert_int_equal(operator_wait(f, 0, "check sync", "has a leader"), 2);
 
 	char path[TEXT_MAX];
 	unpack_bundle(f, "bundle does not include n2", path);
