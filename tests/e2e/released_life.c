@@ -516,8 +516,8 @@ void test_a_directory_of_the_release_is_saved(void **state)
 
 	fleet_set_program(l.fleet, N1, SYNODD_PATH);
 	stage_start(l.stage, N1);
-	expect(&l, 0, BACKUP_REASON, "$new backup create fleet.backup %s",
-	       at(&l, N1));
+	expect(&l, 0, BACKUP_REASON,
+	       "$new backup create fleet.backup --stale %s", at(&l, N1));
 	restore(&l);
 	write_on(&l);
 
