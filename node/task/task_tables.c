@@ -238,8 +238,8 @@ static void add_to_list(struct task_tables *t, const struct task_spec *spec,
 		.is_one_piece = task_apart_min(spec) == 0,
 	};
 	origin_attach(&t->list[t->n - 1], &t->arena);
-	if (task_kind(spec->id) == TASK_CAPTURE)
-		condition_open(&t->list[t->n - 1], spec->scripts);
+	/* An apply task reads rows too, and a reader evaluates `where`. */
+	condition_open(&t->list[t->n - 1], spec->scripts);
 }
 
 static void clear_list(struct task_tables *t)

@@ -19,7 +19,7 @@ def write_without_triggers(side, statements):
 
 
 class GuardedWrites(Story):
-    def start(self, a, b, *tables, **options):
+    def start(self, a, b, *tables, where="", **options):
         """Leaves the rows 1 to 100 on both sides, and both captures known to work."""
         self.a, self.b = a, b
         for side in a, b:
@@ -35,7 +35,9 @@ syncs:
   s:
     between: [a, b]
     tables:
-      - {{ table: t, conflicts: {{ fields: {{ n: {{ merge: add-deltas }} }} }} }}
+      - table: t
+        conflicts: {{ fields: {{ n: {{ merge: add-deltas }} }} }}
+        {where and f"where: {{ a: {where} }}"}
 {"".join(f"      - {table}{chr(10)}" for table in ("ping", *tables))}""")
         self.wait_equal(lambda: b.value("SELECT count(*) FROM t"), "100", "the load")
         self.n_pings = 0
@@ -65,9 +67,9 @@ syncs:
 
     # -- a lost position --
 
-    def start_with_link(self, a):
+    def start_with_link(self, a, **options):
         self.link = StreamLink(self.sandbox, a.server.port)
-        self.start(a, Sqlite(self, "b"), port=self.link.port)
+        self.start(a, Sqlite(self, "b"), port=self.link.port, **options)
 
     def overwrite_and_lose(self, lose_position, before_overwrite=lambda: None):
         self.link.swallows_stream = True
@@ -101,6 +103,14 @@ syncs:
 
         self.start_with_link(Postgres(self).database("a"))
         self.overwrite_and_lose(drop_slot, forget_writers)
+
+    def test_rows_are_read_under_a_filter_expression(self):
+        """The apply task evaluates the target's `where` for each row that it reads there."""
+        self.start_with_link(Postgres(self).database("a"), where="math.abs(row.of_a) < 10")
+        self.link.swallows_stream = True
+        self.a.sql("UPDATE t SET of_a = 1 WHERE id = 1")
+        self.b.sql("BEGIN; DELETE FROM t WHERE id = 1; UPDATE t SET of_b = 1 WHERE id = 2; COMMIT")
+        self.expect(2, "0 0 1")
 
     def test_a_small_write_is_guarded_without_marks(self):
         """An idle task would send such a write speculatively."""

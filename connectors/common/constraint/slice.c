@@ -143,6 +143,8 @@ static void widen_table(struct connector_table *ct, struct arena *arena)
 	s->n_columns += s->n_constants;
 	/* They name fields by their places in the log, and are the task's. */
 	s->n_where = s->n_mappings = 0;
+	s->condition = arena_strdup(arena, "");
+	ct->condition = NULL;
 	ct->table = t;
 	ct->side = s;
 }
