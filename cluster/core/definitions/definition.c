@@ -621,6 +621,14 @@ static bool has_hub(const Synod__Definition__Table *t)
 	return false;
 }
 
+bool definition_has_hub(const Synod__Definition__Sync *s)
+{
+	for (size_t i = 0; i < s->n_tables; i++)
+		if (!has_hub(s->tables[i]))
+			return false;
+	return true;
+}
+
 bool definition_heeds(const struct catalog *c, uint32_t sync_id, uint32_t id,
 		      uint32_t other_id)
 {
@@ -628,10 +636,5 @@ bool definition_heeds(const struct catalog *c, uint32_t sync_id, uint32_t id,
 	    !definition_is_site(c, other_id))
 		return true;
 	const Synod__Definition__Sync *s = catalog_sync(c, sync_id);
-	if (!s || !s->is_two_way)
-		return true;
-	for (size_t i = 0; i < s->n_tables; i++)
-		if (!has_hub(s->tables[i]))
-			return true;
-	return false;
+	return !s || !s->is_two_way || !definition_has_hub(s);
 }

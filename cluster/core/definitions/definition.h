@@ -74,6 +74,8 @@ bool definition_is_site(const struct catalog *c, uint32_t id);
  * has all rows. */
 bool definition_heeds(const struct catalog *c, uint32_t sync_id, uint32_t id,
 		      uint32_t other_id);
+/* Has each table a side that is not a site, and stores and sends all rows? */
+bool definition_has_hub(const Synod__Definition__Sync *s);
 
 /* Its key is one number, which servers give to new rows. */
 bool definition_is_numbered(const Synod__Definition__Table *t);

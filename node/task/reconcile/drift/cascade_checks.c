@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "cluster/core/definitions/definition.h"
 #include "cluster/core/delivery/hold.h"
 #include "proto/level.h"
 
@@ -138,6 +139,18 @@ static bool is_save_due(const struct cascade_checks *k,
 }
 
 /* -- between rounds -------------------------------------------------------- */
+/* The port `heard` restarts a task whose list of sites has changed. A site with
+ * a hub does not depend on that list, so it asks only once a round is due. */
+connection_set cascade_checks_absent(const struct cascade_checks *k)
+{
+	const struct reconcile_context *c = k->context;
+
+	if (definition_is_site(c->spec->catalog, context_connection(c)) &&
+	    definition_has_hub(k->sync))
+		return 0;
+	return ~c->ports->heard(c->ports->ctx, k->sync->id);
+}
+
 void cascade_checks_look(const struct cascade_checks *k, const struct kv *kv,
 			 connection_set heeded, connection_set sides,
 			 struct cascade_outlook *out)

@@ -41,6 +41,9 @@ struct cascade_checks *cascade_checks_of(struct cascade_checks **list,
 					 const Synod__Definition__Sync *sync);
 void cascade_checks_free(struct cascade_checks *list);
 
+/* Returns the connections that a round must leave out because they are not
+ * captured. A site with a hub cannot leave any out, and gets the empty set. */
+connection_set cascade_checks_absent(const struct cascade_checks *k);
 void cascade_checks_look(const struct cascade_checks *k, const struct kv *kv,
 			 connection_set heeded, connection_set sides,
 			 struct cascade_outlook *out);

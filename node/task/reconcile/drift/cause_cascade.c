@@ -213,8 +213,7 @@ static void find_sides(struct reconcile_job *j)
 		if (id == own_id || !definition_is_site(c->spec->catalog, id))
 			r->needed |= catalog_bit(id);
 	}
-	r->sides = r->heeded & ~r->lagging &
-		   c->ports->heard(c->ports->ctx, r->sync->id);
+	r->sides = r->heeded & ~r->lagging & ~cascade_checks_absent(r->checks);
 }
 
 static void read_review(const struct kv *kv, void *arg)
