@@ -166,10 +166,14 @@ static void test_nothing_waits_for_a_site_that_is_gone(void **state)
 	define("[1, 2, 4]");
 
 	acts_wait_in_flight(&rig.stage, false);
-	link_once(&rig.a,
-		  "UPDATE price SET n = n + 1; DELETE FROM sale WHERE id = 1");
+	link_once(&rig.a, "UPDATE price SET n = n + 1; "
+			  "UPDATE sale SET n = 8 WHERE id = 1");
 	wait_equal(1);
 	assert_int_equal(count_starts(), starts);
+	/* A delete may make a cascade check due, for which the capture restarts
+	 * with the new list of sites. */
+	link_once(&rig.a, "DELETE FROM sale WHERE id = 1");
+	wait_equal(1);
 	assert_int_equal(captured(1), told);
 }
 
