@@ -44,6 +44,17 @@ def notices_after_gap(cluster):
             if "writes may be missing" in line]
 
 
+def pause_sync(cluster):
+    cluster.ctl("sync", "pause", "s", "--yes")
+    wait_until(lambda: all(task["state"] != "running" for task in cluster.tasks()
+                           if task["name"].endswith("/apply")), "the pause")
+
+
+def is_caught_up(cluster, name):
+    task, = (task for task in cluster.tasks() if task["name"] == name)
+    return task["state"] == "running" and task["behind"] == 0
+
+
 def drop_triggers(side):
     for name, in side.sql("SELECT name FROM sqlite_master WHERE type = 'trigger'"):
         side.sql(f'DROP TRIGGER "{name}"')
@@ -78,9 +89,7 @@ syncs:
             wait_until(lambda: text in cluster.run(*command).stdout, text)
 
         expect("0 0 0")
-        cluster.ctl("sync", "pause", "s", "--yes")
-        wait_until(lambda: all(task["state"] != "running" for task in cluster.tasks()
-                               if task["name"].endswith("/apply")), "the pause")
+        pause_sync(cluster)
         write("1")
         wait_for("update_update", "conflict", "list")
         cluster.kill("n1")
@@ -114,8 +123,11 @@ syncs:
             purge_binlog(a)
         self.check(a, purge)
 
-    def check_hidden_rename(self, identify, totals=("6311", "6311")):
-        """Both sides increment a counter while Synod cannot identify it on one of them."""
+    def check_hidden_rename(self, identify, totals=("6311", "6311"), has_backlog=False):
+        """Both sides increment a counter while Synod cannot identify it on one of them.
+
+        With a backlog, an increment precedes the table's pause in the log and is still unwritten.
+        """
         a, b = Mariadb(self).database("a"), Sqlite(self, "b")
         for side in a, b:
             side.sql("CREATE TABLE t (id int PRIMARY KEY, n int)")
@@ -136,13 +148,23 @@ syncs:
         expect("5000", "5000")
         b.sql("UPDATE t SET n = n + 1000")
         expect("6000", "6000")
+        if has_backlog:
+            pause_sync(cluster)
+            b.sql("UPDATE t SET n = n + 100")
+            wait_until(lambda: "n=6100" in cluster.run("log", "rows", "-n", "100").stdout,
+                       "the capture")
         cluster.kill("n1")
         a.sql("ALTER TABLE t RENAME COLUMN n TO m; UPDATE t SET m = m + 1")
-        b.sql("UPDATE t SET n = n + 100")
+        if not has_backlog:
+            b.sql("UPDATE t SET n = n + 100")
         purge_binlog(a)
         cluster.start("n1")
         wait_until(lambda: "cannot tell" in cluster.run("schema", "pending").stdout,
                    "the question")
+        if has_backlog:
+            cluster.ctl("sync", "resume", "s")
+            wait_until(lambda: is_caught_up(cluster, "s/a/apply"), "the apply task")
+            self.assertEqual(a.value("SELECT m FROM t"), "6001")
         a.sql("UPDATE t SET m = m + 10")
         b.sql("UPDATE t SET n = n + 200")
         self.assertIn("decide that first",
@@ -162,17 +184,24 @@ syncs:
         self.check_hidden_rename(lambda _a, _b, cluster, text: cluster.apply(
             text.replace("[t]", "[{ table: t, fields: [all, { a: m, b: n }] }]")))
 
-    def check_new_column(self, verb):
+    def check_new_column(self, verb, has_backlog=False):
         def decide(_a, _b, cluster, _text):
             change = cluster.run("schema", "pending", "-o", "name").stdout.strip()
             cluster.ctl("schema", verb, change, "--yes")
-        self.check_hidden_rename(decide, totals=("6011", "6300"))
+        self.check_hidden_rename(decide, totals=("6011", "6300"), has_backlog=has_backlog)
 
     def test_a_new_column_does_not_reach_the_counter_that_it_replaced(self):
         self.check_new_column("approve")
 
     def test_a_rejected_new_column_does_not_reach_the_counter(self):
         self.check_new_column("reject")
+
+    def test_a_backlog_does_not_reach_a_new_column(self):
+        self.check_new_column("reject", has_backlog=True)
+
+    def test_a_backlog_reaches_a_renamed_counter(self):
+        self.check_hidden_rename(lambda a, b, *_: b.sql("ALTER TABLE t RENAME COLUMN n TO m"),
+                                 has_backlog=True)
 
     def test_a_hidden_rename_is_asked_for_if_a_broker_gets_the_table(self):
         a = Mariadb(self).database("a")

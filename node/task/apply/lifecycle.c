@@ -168,7 +168,8 @@ static int64_t open_stages(struct apply *a)
 	uint64_t applied = 0;
 
 	setup.find_cut_overs = flags_find_cut_overs;
-	if (holding_check_withheld(a, &e) || target_prepare(a, &setup, &e))
+	if (holding_check_withheld(a, &e) || holding_check_assumed(a, &e) ||
+	    target_prepare(a, &setup, &e))
 		return apply_fail(a, &e);
 	echo_expect_capture(a);
 	if (target_stage_open(a, &setup, &applied, &e) ||

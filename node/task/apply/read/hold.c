@@ -11,6 +11,7 @@
 #include "base/advice.h"
 #include "cluster/core/control/command.h"
 #include "cluster/core/security/scrub.h"
+#include "connectors/common/table/reshape.h"
 #include "connectors/interface/connector.h"
 #include "node/task/apply/read/internal.h"
 #include "node/task/apply/target/target.h"
@@ -233,6 +234,34 @@ int holding_check_withheld(const struct apply *a, struct err *e)
 			      "column %.60s of %.80s %s; update the definition",
 			      withheld_column(t), t->name, withheld_cause(t));
 		e->about.table_id = t->id;
+		return e->code;
+	}
+	return 0;
+}
+
+static const char *find_assumed_column(const Synod__Definition__Side *side)
+{
+	for (size_t i = 0; i < side->n_altered; i++)
+		if (reshape_is_assumed(side, side->altered[i]))
+			return side->altered[i]->name;
+	return NULL;
+}
+
+/* The table's pause is not enough, because it holds only later changes. A
+ * former table is exempt, because no decision would ever release it. */
+int holding_check_assumed(const struct apply *a, struct err *e)
+{
+	for (size_t i = 0; i < a->tables.n; i++) {
+		const struct connector_table *t = &a->tables.list[i];
+		const char *column = find_assumed_column(t->side);
+
+		if (!column || !catalog_current(a->spec->catalog, t->table->id))
+			continue;
+		err_set_about(e, ERR_SCHEMA, t->side->table, NULL,
+			      "column %.60s of %.80s is new or was renamed; "
+			      "to decide which, run: synodctl schema show %u",
+			      column, t->table->name, t->table->id);
+		e->about.table_id = t->table->id;
 		return e->code;
 	}
 	return 0;

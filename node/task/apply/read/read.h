@@ -59,6 +59,9 @@ bool gate_skips(const struct apply *a, uint64_t index,
 /* Call it before the target is opened. ERR_SCHEMA names a table whose changes
  * the target must not get (proto/withheld.h). */
 int holding_check_withheld(const struct apply *a, struct err *e);
+/* Call it before the target is opened. ERR_SCHEMA names a table with a column
+ * that is only assumed to be a renamed counter, and must not be written. */
+int holding_check_assumed(const struct apply *a, struct err *e);
 /* Call it before the target is closed. Returns true if the error concerns one
  * table, and the task continues without it. */
 bool holding_take_error(struct apply *a, const struct err *e);
