@@ -65,6 +65,9 @@ int scope_begin(struct apply *a, Synod__Command__Repair *out, struct err *e);
 /* Reads them again, after the command was accepted. */
 void scope_read_baselines(struct apply *a);
 void scope_refresh(struct apply *a);
+/* Ends the guards of the tables that have been verified. It is a callback for
+ * task_ports.state, whose argument is the apply task. */
+void scope_read_verifications(const struct kv *kv, void *arg);
 /* Call before the writes of a group are chosen. */
 void scope_prepare_replay(struct apply *a);
 struct journal_action scope_action(struct apply *a,

@@ -345,11 +345,26 @@ static void choose_action(struct apply *a, const struct apply_row *writes,
 	r->action = action;
 }
 
+static bool covers_any_write(const struct apply *a, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		if (recorder_covers(a, &a->sent[i]))
+			return true;
+	return false;
+}
+
 static void choose_writes(struct apply *a, size_t n)
 {
 	struct recorder *r = a->recorder;
 	struct journal_collector *c = &r->collector;
 
+	if (!covers_any_write(a, n))
+		return;
+	/* Under an outdated guard, an ordinary delete would be journaled, and
+	 * could raise a notice. */
+	if (r->scope.n_guarded)
+		(void)a->ports->state(a->ports->ctx, scope_read_verifications,
+				      a);
 	for (size_t i = 0; i < n; i++) {
 		if (!recorder_covers(a, &a->sent[i]))
 			continue;

@@ -402,7 +402,7 @@ int scope_begin(struct apply *a, Synod__Command__Repair *out, struct err *e)
 
 /* -- guarded tables -------------------------------------------------------- */
 /* From then on, only the rows that the verification lists are checked. */
-static void read_verifications(const struct kv *kv, void *arg)
+void scope_read_verifications(const struct kv *kv, void *arg)
 {
 	const struct apply *a = arg;
 	struct journal_scope *s = &a->recorder->scope;
@@ -457,7 +457,7 @@ void scope_refresh(struct apply *a)
 		s->is_resolving_load = false;
 		return;
 	}
-	(void)a->ports->state(a->ports->ctx, read_verifications, a);
+	(void)a->ports->state(a->ports->ctx, scope_read_verifications, a);
 	s->n_guarded = 0;
 	for (size_t i = 0; i < a->tables.n; i++) {
 		struct scope_table *t = &s->tables[i];
