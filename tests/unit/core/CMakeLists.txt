@@ -44,11 +44,12 @@ if(NOT SYNOD_SANITIZE)
     ENVIRONMENT SYNOD_MERGE_RUNS=1000000)
   synod_spare(core.merge_million)
 endif()
-foreach(test depot ledger ledger_authority ledger_backfill ledger_backfill_random ledger_backfill_reuse ledger_clash ledger_cascade ledger_takeover ledger_eviction ledger_heal ledger_initial ledger_join ledger_omitted ledger_letter ledger_many ledger_merge ledger_migrated ledger_part ledger_repair ledger_resolve ledger_restore ledger_rewound ledger_settle ledger_uncaptured ledger_unread vvec)
+foreach(test depot ledger ledger_authority ledger_backfill ledger_backfill_lagging ledger_backfill_random ledger_backfill_reuse ledger_clash ledger_cascade ledger_takeover ledger_eviction ledger_heal ledger_initial ledger_join ledger_omitted ledger_letter ledger_many ledger_merge ledger_migrated ledger_part ledger_repair ledger_resolve ledger_restore ledger_rewound ledger_settle ledger_uncaptured ledger_unread vvec)
   synod_test(core.${test} LABELS unit
     SOURCES ${test}_test.c NEEDS core_ledger_rig)
 endforeach()
 target_sources(test_core_ledger_backfill PRIVATE backfill_model.c)
+target_sources(test_core_ledger_backfill_lagging PRIVATE backfill_model.c)
 target_sources(test_core_ledger_backfill_random PRIVATE backfill_model.c)
 target_sources(test_core_ledger_backfill_reuse PRIVATE backfill_model.c)
 # The same through the key hasher, where rows come in another order.

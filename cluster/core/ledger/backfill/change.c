@@ -11,6 +11,7 @@
 #include "cluster/core/ledger/row/absent.h"
 #include "cluster/core/ledger/row_filter/part.h"
 #include "proto/counter.h"
+#include "proto/level.h"
 
 /* One column of a change, or of a row that was read. */
 struct column_change {
@@ -501,6 +502,29 @@ struct bytes backfill_hide(struct ledger_turn *t, struct bytes image)
 		values[b.requests[i].field] =
 			(struct value){.state = VALUE_ABSENT};
 	return with_values(t, image, values);
+}
+
+bool backfill_misses_value(struct ledger_turn *t, const struct ledger_row *r,
+			   const struct ledger_claim *c)
+{
+	if (t->w->level < LEVEL_DEPLOYS || r->is_read || !c->maker ||
+	    !image_is_row(r->image) ||
+	    !(absent_gainers(t, r->image, c->image) & catalog_bit(c->maker)))
+		return false;
+	const Synod__Definition__Side *side = catalog_side(t->table, c->maker);
+	const struct value *head = absent_values(t, backfill_hide(t, r->image));
+	const struct value *own = absent_values(t, c->image);
+
+	for (uint32_t i = 0; i < t->table->table->n_fields; i++) {
+		const struct value initial = backfill_initial(side, i);
+
+		if ((absent_sides_with(t->table->table, i) &
+		     catalog_bit(c->maker)) &&
+		    !value_is_told(&own[i]) && value_is_told(&head[i]) &&
+		    value_is_told(&initial) && !value_equal(&head[i], &initial))
+			return true;
+	}
+	return false;
 }
 
 struct bytes backfill_hide_undecided(struct ledger_turn *t,

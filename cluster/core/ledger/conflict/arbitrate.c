@@ -579,7 +579,9 @@ void arbitration_head(struct ledger_turn *t, struct ledger_row *r,
 		stranger_lose(t, r, c);
 	else if (d.is_unmet)
 		stranger_depose(t, r);
-	if (out.is_of_both)
+	/* A winner that takes such a value from the loser is a merged row. */
+	if (out.is_of_both || (!out.verdict.is_a_winner && base.len &&
+			       backfill_misses_value(t, r, c)))
 		crown_both(t, r, c, &out);
 	else if (out.verdict.is_a_winner)
 		verdict_dismiss(t, r, c);

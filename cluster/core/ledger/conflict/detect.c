@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cluster/core/ledger/backfill/inner.h"
 #include "cluster/core/ledger/conflict/forwarded.h"
 #include "cluster/core/ledger/conflict/initial.h"
 #include "cluster/core/ledger/conflict/migrated.h"
@@ -742,7 +743,8 @@ void verdict_claim(struct ledger_turn *t, struct ledger_row *r,
 	else if (r->has & maker_bit(c->maker))
 		verdict_crown(t, r, c, verdict_audience(t, r, c));
 	else if (absent_is_same(t, r->image, c->image) &&
-		 !arbitration_is_sum(t, r, c))
+		 !arbitration_is_sum(t, r, c) &&
+		 !backfill_misses_value(t, r, c))
 		join_head(t, r, c);
 	else if (r->is_read)
 		replace_read(t, r, c);
