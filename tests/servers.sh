@@ -319,8 +319,8 @@ scripting_install() {
 	server_install debezium-scripting scripting mvn scripting_make
 }
 
-# Maven Central lacks the parent POM of debezium-scripting. Version 2.8 of the
-# plugin copies a jar without reading its POM.
+# Not every Maven repository serves the parent POM of debezium-scripting. Version
+# 2.8 of the plugin copies a jar without reading its POM.
 scripting_make() {
 	for artifact in io.debezium:debezium-scripting:3.5.0.Final \
 		org.apache.groovy:groovy:4.0.27 org.apache.groovy:groovy-jsr223:4.0.27; do
