@@ -1,11 +1,15 @@
 #include "connectors/search/fetch.h"
 
 #include "base/advice.h"
+#include "base/backoff.h"
 #include "proto/limits.h"
 
 enum {
 	FETCH_IDS_MAX = 1000,
 	SCAN_SILENCE_MS = 60 * 1000, /* a refresh can take long */
+	SHARD_PAUSE_MS_MIN = 50,
+	SHARD_PAUSE_MS_MAX = 1000,
+	SHARD_WAIT_MS = 8 * 1000,
 };
 
 /* The page size is within the default of index.max_result_window. */
@@ -15,6 +19,24 @@ enum {
 #define SCAN_KEEP_ALIVE "10m"
 /* JSON needs up to six bytes for one byte of a row. */
 #define DOCUMENT_BYTES_MAX (6 * LIMIT_ROW_BYTES)
+
+/* The server does not delay a read until its shard has started, for example in
+ * a new index. Zero this at the start. */
+struct shard_wait {
+	int64_t pause_ms, waited_ms;
+};
+
+/* Pauses before a read is repeated, or returns `why` if the time is up. */
+static int wait_for_shard(struct search_client *c, struct shard_wait *w,
+			  const struct err *why, struct err *e)
+{
+	if (w->waited_ms >= SHARD_WAIT_MS)
+		return err_copy(e, why);
+	w->pause_ms = backoff_next(SHARD_PAUSE_MS_MIN, SHARD_PAUSE_MS_MAX,
+				   w->pause_ms);
+	w->waited_ms += w->pause_ms;
+	return search_client_pause(c, w->pause_ms, e);
+}
 
 /* -- by ID ----------------------------------------------------------------- */
 static int request_documents(struct search_client *c, struct search_ids ids,
@@ -66,6 +88,7 @@ int search_fetch(struct search_client *c, const char *index,
 		 struct err *e)
 {
 	size_t n_max = FETCH_IDS_MAX;
+	struct shard_wait wait = {0};
 
 	for (size_t at = 0; at < ids.n;) {
 		const size_t n = ids.n - at < n_max ? ids.n - at : n_max;
@@ -89,13 +112,16 @@ int search_fetch(struct search_client *c, const char *index,
 
 			if (!json_walk_next(&w))
 				return search_report_malformed(&r, e);
-			rc = read_document(&r, w.value, &document, e);
-			if (rc == 0)
-				rc = visitor->visit(visitor->ctx, at, &document,
-						    e);
+			if (read_document(&r, w.value, &document, &why))
+				break;
+			rc = visitor->visit(visitor->ctx, at, &document, e);
 			if (rc)
 				return rc;
 		}
+		if (why.code && why.code != ERR_BUSY)
+			return err_copy(e, &why);
+		if (why.code && wait_for_shard(c, &wait, &why, e))
+			return e->code;
 	}
 	return 0;
 }
@@ -126,8 +152,8 @@ static int call_all_shards(struct search_scan *s, struct search_request *r,
 	return search_json_number(failed) ? report_incomplete(s, e) : 0;
 }
 
-static int start_scan(struct search_scan *s, struct search_request *r,
-		      struct err *e)
+static int request_scan(struct search_scan *s, struct search_request *r,
+			struct err *e)
 {
 	static const struct sigv4_pair query[] = {
 		{"allow_partial_search_results", "false"},
@@ -146,6 +172,23 @@ static int start_scan(struct search_scan *s, struct search_request *r,
 	s->n_total = search_json_number(
 		SEARCH_JSON_AT(r->response, "hits", "total", "value"));
 	return rc;
+}
+
+static int start_scan(struct search_scan *s, struct search_request *r,
+		      struct err *e)
+{
+	struct shard_wait wait = {0};
+	struct err why = {0};
+
+	while (request_scan(s, r, &why)) {
+		/* With status 200, the response counts the failed shards. */
+		if (why.code != ERR_BUSY ||
+		    (r->status != 200 && r->status != 503))
+			return err_copy(e, &why);
+		if (wait_for_shard(s->client, &wait, &why, e))
+			return e->code;
+	}
+	return 0;
 }
 
 static int continue_scan(struct search_scan *s, struct search_request *r,

@@ -187,6 +187,40 @@ class Urls(Faults):
         self.wait_items()
 
 
+class StartingShardProxy(Proxy):
+    """Changes the next response of each endpoint in `due` to that of a server
+    with a shard that is still starting."""
+
+    ERROR = {"type": "no_shard_available_action_exception",
+             "reason": "No shard available: CurrentState[RECOVERING]"}
+    due = ()
+
+    def handle(self, request):
+        response = super().handle(request)
+        endpoint = request.path.split("?")[0].rpartition("/")[2]
+        with self.lock:
+            if endpoint not in self.due:
+                return response
+            self.due.remove(endpoint)
+        if endpoint == "_search":
+            return Response(503, json.dumps({"error": self.ERROR}).encode())
+        body = json.loads(response.body)
+        if endpoint == "_refresh":
+            body["_shards"]["failed"] = 1
+        else:
+            body["docs"][len(body["docs"]) // 2] = {"error": self.ERROR}
+        return Response(200, json.dumps(body).encode())
+
+
+class Shards(Faults):
+    def test_short_a_verification_waits_for_a_starting_shard(self):
+        proxy = StartingShardProxy(self, self.server.port)
+        self.start(url=proxy.url, sync="reconcile: off")
+        proxy.due = {"_refresh", "_search", "_mget"}
+        self.assert_verified()
+        self.assertEqual(proxy.due, set())
+
+
 class Pressure(Faults):
     def make_server(self):
         server = SearchServer(self, self.KIND)
