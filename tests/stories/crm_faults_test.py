@@ -238,6 +238,26 @@ class Rules:
         self.assertEqual(self.crm.count(self.UPDATES), 4)
         self.wait_equal(lambda: len(self.cluster.dead_letters()), 1)
 
+    def test_a_value_that_is_not_stored_is_written_twice_if_each_write_edits_another_field(self):
+        ids = self.add_people(2, **{self.PHONE: "123"})
+        put = self.crm.put
+
+        def put_and_rename(kind, record=None, **values):
+            if record == ids[0]:
+                values.update({self.PHONE: "123", self.NAME: str(time.time_ns())})
+            return put(kind, record, **values)
+        self.crm.put = put_and_rename
+        self.start(fields={"phone": self.PHONE}, is_two_way=True)
+        self.wait_count(2)
+
+        self.db.sql("UPDATE person SET phone = '777' WHERE name = 'person 0'")
+        wait_until(lambda: self.crm.count(self.UPDATES) >= 2, "the second write")
+        for name in ("first", "second"):  # These follow any repeated write in the log.
+            self.db.sql(f"UPDATE person SET name = '{name}' WHERE phone <> '777'")
+            wait_until(lambda: self.crm.records[self.PEOPLE][ids[1]][self.NAME] == name, "an edit")
+        self.assertEqual(self.crm.count(self.UPDATES), 4)
+        self.wait_equal(lambda: len(self.cluster.dead_letters()), 1)
+
     def test_short_verification_captures_a_computed_field(self):
         ids = self.add_people(5, **{self.COMPUTED: "1"})
         self.start(fields={"note": self.COMPUTED}, people={

@@ -102,7 +102,6 @@ static void judge_other(struct adapter *c, struct readback *b, size_t field,
 						: is_as_before) &&
 		   !is_restated) {
 		b->not_taken = field;
-		adapter_ignored_note(c, o, field, true);
 	} else {
 		b->digests[field] = 0;
 		if (b->is_certain || is_restated)
@@ -187,8 +186,6 @@ static void judge_field(struct adapter *c, struct readback *b, size_t field)
 			? adapter_field_compare(f, wanted, there, &c->turn)
 			: ADAPTER_OTHER;
 
-	if (sent_value(a, field))
-		adapter_ignored_note(c, o, field, false);
 	/* The other sides have the file, so later changes can omit it. */
 	if (likeness == ADAPTER_SAME && f->is_file)
 		b->digests[field] |= DIGEST_NORMALIZED;
@@ -242,6 +239,10 @@ static void judge_fields(struct adapter *c, struct readback *b)
 
 		if (!is_absent)
 			judge_field(c, b, i);
+		/* Making a record private is tried every time. */
+		if (!is_absent && sent_value(b->attempt, i) &&
+		    !s->table->fields[i].is_private)
+			adapter_ignored_note(c, o, i, b->not_taken == i);
 		if (is_absent || (b->not_taken == i && s->marks_absent &&
 				  record_gap(b->record, i)))
 			b->digests[i] = adapter_absent_marker(
