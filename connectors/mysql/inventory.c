@@ -155,9 +155,13 @@ static int list_hidden(struct my_session *s, struct schema_model *out,
 		       struct err *e)
 {
 	enum { NAME_BYTES = 260 };
-	static const char *const kinds[][2] = {{"triggers", "TRIGGER"},
-					       {"events", "EVENT"},
-					       {"routines", "EXECUTE"}};
+	static const struct {
+		const char *noun, *privilege;
+		const char *database; /* NULL: the current one */
+	} kinds[] = {{"triggers", "TRIGGER", NULL},
+		     {"events", "EVENT", NULL},
+		     {"routines", "EXECUTE", NULL},
+		     {"grants to other accounts", "SELECT", "mysql"}};
 	enum { N_KINDS = sizeof kinds / sizeof *kinds };
 	bool is_visible[N_KINDS] = {0};
 	char database[NAME_BYTES] = "";
@@ -170,8 +174,12 @@ static int list_hidden(struct my_session *s, struct schema_model *out,
 		for (size_t i = 0; i < N_KINDS; i++)
 			is_visible[i] |=
 				(syntax_skip(row[0], "grant all") ||
-				 syntax_find(row[0], kinds[i][1])) &&
-				covers_database(row[0], database, out->arena);
+				 syntax_find(row[0], kinds[i].privilege)) &&
+				covers_database(row[0],
+						kinds[i].database
+							? kinds[i].database
+							: database,
+						out->arena);
 	mysql_free_result(rows);
 	for (size_t i = 0; !error && i < N_KINDS; i++) {
 		if (is_visible[i])
@@ -179,11 +187,15 @@ static int list_hidden(struct my_session *s, struct schema_model *out,
 		struct schema_object *o = schema_add(out, OBJECT_OTHER, "", "");
 
 		o->other_class = OTHER_HIDDEN;
-		o->definition = schema_text(out->arena, "any %s", kinds[i][0]);
+		o->definition =
+			schema_text(out->arena, "any %s", kinds[i].noun);
 		o->options = schema_text(
 			out->arena,
-			"the source's account cannot see them without the %s privilege on the database",
-			kinds[i][1]);
+			"the source's account cannot see them without the %s privilege on %s",
+			kinds[i].privilege,
+			kinds[i].database ? schema_text(out->arena, "%s.*",
+							kinds[i].database)
+					  : "the database");
 	}
 	return error;
 }

@@ -335,7 +335,18 @@ class NativeSchema(ReplicateStory):
         done = self.replicate(url(source, "reader"), url(target), "--once", "-o", "json")
         self.assertIn("not copied  any triggers", done.stderr)
         self.assertEqual(json.loads(done.stdout)["summary"]["missing"],
-                         ["any triggers", "any routines"])
+                         ["any triggers", "any routines", "any grants to other accounts"])
+
+    def test_limited_account_sees_grants_with_select_on_mysql(self):
+        source, target = Mariadb(self).database("a"), Sqlite(self, "b")
+        source.sql("""CREATE TABLE item (id int PRIMARY KEY); CREATE USER app, report;
+            GRANT ALL ON a.* TO app; GRANT SELECT ON item TO report;
+            GRANT REPLICATION SLAVE, BINLOG MONITOR ON *.* TO app""")
+        self.assertRegex(self.replicate(url(source, "app"), url(target), "--once").stderr,
+                         r"not copied  any grants to other accounts: .* SELECT privilege on mysql\.\*")
+        source.sql("GRANT SELECT ON mysql.* TO app")
+        done = self.replicate(url(source, "app"), url(Sqlite(self, "c")), "--once", "-o", "json")
+        self.assertEqual(json.loads(done.stdout)["summary"]["missing"], ["grants"])
 
     def test_roles_that_the_target_lacks(self):
         source, target = Postgres(self).database("a"), Postgres(self).database("b")
