@@ -284,6 +284,25 @@ static int check_numbers(const struct my_preflight *p,
 }
 
 /* -- the table ------------------------------------------------------------- */
+/* This must agree with needs_comparison() in capture_start.c. */
+static void warn_of_restart(const struct my_preflight *p,
+			    const struct my_schema_table *t)
+{
+	if (strcasecmp(t->engine, "MEMORY") == 0)
+		connector_find(
+			p->findings, false, t->path, NULL,
+			"storage engine %s loses its rows when the server restarts; "
+			"Synod then empties the target too",
+			t->engine);
+	else
+		connector_find(
+			p->findings, false, t->path, NULL,
+			"storage engine %s is not transactional, so a crash of the server can leave changes that are not in the binlog; "
+			"Synod resynchronizes the table after each restart, unless it has `load: none`, "
+			"or has no key and exceeds %d rows or %d MiB",
+			t->engine, FETCH_SMALL_ROWS, FETCH_SMALL_BYTES >> 20);
+}
+
 static void check_kind(const struct my_preflight *p,
 		       const struct my_schema_table *t,
 		       const struct connector_table *planned)
@@ -298,11 +317,7 @@ static void check_kind(const struct my_preflight *p,
 			       t->engine);
 	if (!my_schema_is_transactional(t) && !planned->side->is_target) {
 		connector_find_label(p->findings, FINDING_UNLESS_ICEBERG);
-		connector_find(
-			p->findings, false, t->path, NULL,
-			"storage engine %s is not transactional, so a crash of the server can leave changes that are not in the binlog; "
-			"Synod resynchronizes the table after each restart, unless it has `load: none`",
-			t->engine);
+		warn_of_restart(p, t);
 		connector_find_label(p->findings, FINDING_IF_ICEBERG);
 	}
 	if (t->is_versioned) {

@@ -135,8 +135,11 @@ class MysqlTables(IcebergStory):
             done = self.cluster.plan(self.definition([table]))
             self.assertIn(text, done.stdout + done.stderr)
             self.assertNotIn("ENGINE = InnoDB", done.stdout + done.stderr)
-        done = self.cluster.plan(self.definition(["myisam"]))
-        self.assertIn("resynchronizes the table after each restart", done.stdout + done.stderr)
+        for table, text in (("myisam", "resynchronizes the table after each restart"),
+                            ("myisam_bag", "no key and exceeds 100000 rows or 64 MiB"),
+                            ("heap", "loses its rows when the server restarts")):
+            done = self.cluster.plan(self.definition([table]))
+            self.assertIn(text, done.stdout + done.stderr)
         self.src.sql("CREATE USER reader@'127.0.0.1'; GRANT SELECT, REPLICATION SLAVE, "
                      "BINLOG MONITOR ON *.* TO reader@'127.0.0.1'")
         done = self.cluster.plan(self.definition(["heap_bag"]).replace('"root"', '"reader"'))
