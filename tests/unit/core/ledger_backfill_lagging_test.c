@@ -1,7 +1,15 @@
-/* Three modeled databases gain columns at once, so that no backfill runs, while
- * the capture of one of them lags. */
+/* Modeled databases gain columns while the capture of one of them lags, and no
+ * backfill brings that side the latest value. */
 #include "backfill_model.h"
 #include "tests/unit/unit.h"
+
+/* EAST makes an update that is older than its new columns. */
+static void update_without_columns(int64_t visits)
+{
+	m.sides[EAST].is_declared = false;
+	update(EAST, 0, VISITS, visits);
+	m.sides[EAST].is_declared = true;
+}
 
 /* All sides gain the columns at once, and one writes the label. Another has
  * two uncaptured updates, of which the first is older than the columns. */
@@ -11,9 +19,7 @@ static void meet_older_update(bool has_before, int64_t first_visits)
 	for (uint32_t id = 1; id <= N_SIDES; id++)
 		declare_columns(id);
 	revise();
-	m.sides[EAST].is_declared = false;
-	update(EAST, 0, VISITS, first_visits);
-	m.sides[EAST].is_declared = true;
+	update_without_columns(first_visits);
 	update(WEST, 0, LABEL, 7);
 	update(EAST, 0, VISITS, 1);
 	capture_all(WEST);
@@ -39,12 +45,108 @@ static void test_an_equal_older_update_hides_no_conflict(void **state)
 	end_model();
 }
 
+enum { N_CAPTURES = 3, N_ORDERS = 2 * N_CAPTURES };
+
+/* Likewise, but NORTH gains the columns later, which starts a backfill. The
+ * order says before which capture it does, and whether it must be read. */
+static void meet_during_backfill(int order, int field, int64_t first_visits)
+{
+	const uint32_t sources[N_CAPTURES] = {WEST, EAST, EAST};
+
+	declare_columns(WEST);
+	declare_columns(EAST);
+	revise();
+	update_without_columns(first_visits);
+	update(WEST, 0, field, 7);
+	update(EAST, 0, VISITS, 1);
+	m.sides[NORTH].has_columns = order >= N_CAPTURES;
+	for (int i = 0; i < N_CAPTURES; i++) {
+		if (i == order % N_CAPTURES)
+			migrate(NORTH);
+		assert_true(capture(sources[i]));
+	}
+	settle();
+	expect(0, VISITS, first_visits + 1);
+}
+
+static void expect_kept_during_backfill(int field)
+{
+	for (int order = 0; order < N_ORDERS; order++) {
+		for (int first_visits = 0; first_visits < 2; first_visits++) {
+			begin_model(true);
+			meet_during_backfill(order, field, first_visits);
+			expect(0, field, 7);
+			end_model();
+		}
+	}
+}
+
+static void test_a_backfill_of_another_side_keeps_the_value(void **state)
+{
+	expect_kept_during_backfill(LABEL);
+}
+
+static void test_a_backfill_of_another_side_keeps_the_counter(void **state)
+{
+	expect_kept_during_backfill(POINTS);
+}
+
+static void test_a_backfill_of_another_side_hides_no_conflict(void **state)
+{
+	for (int order = 0; order < N_ORDERS; order++) {
+		/* WEST's write is not recognized as one. That is a silent case
+		 * of docs/limits/bidirectional-migrations.md. */
+		if (order == N_CAPTURES)
+			continue;
+		begin_model(false);
+		meet_during_backfill(order, LABEL, 0);
+		expect(0, LABEL, 0);
+		assert_int_equal(count_journaled(0, LABEL, 7), 1);
+		end_model();
+	}
+}
+
+/* EAST applies the backfilled 5 between its two updates, and WEST then replaces
+ * that by another value or by the initial one. */
+static void test_a_backfilled_value_does_not_undo_a_later_write(void **state)
+{
+	for (int64_t label = 0; label <= 7; label += 7) {
+		begin_model(true);
+		migrate(WEST);
+		update(WEST, 0, LABEL, 5);
+		settle();
+		migrate(EAST);
+		update_without_columns(1);
+		assert_false(apply(WEST, false));
+		read_next(WEST);
+		capture_all(WEST);
+		assert_true(apply(EAST, false));
+		expect(0, LABEL, 5);
+		update(WEST, 0, LABEL, label);
+		update(EAST, 0, VISITS, 1);
+		capture_all(WEST);
+		capture_all(EAST);
+		settle();
+		expect(0, VISITS, 2);
+		expect(0, LABEL, label);
+		end_model();
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(
 			test_an_older_update_has_not_seen_the_new_value),
 		cmocka_unit_test(test_an_equal_older_update_hides_no_conflict),
+		cmocka_unit_test(
+			test_a_backfill_of_another_side_keeps_the_value),
+		cmocka_unit_test(
+			test_a_backfill_of_another_side_keeps_the_counter),
+		cmocka_unit_test(
+			test_a_backfill_of_another_side_hides_no_conflict),
+		cmocka_unit_test(
+			test_a_backfilled_value_does_not_undo_a_later_write),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -504,24 +504,47 @@ struct bytes backfill_hide(struct ledger_turn *t, struct bytes image)
 	return with_values(t, image, values);
 }
 
-bool backfill_misses_value(struct ledger_turn *t, const struct ledger_row *r,
+/*
+ * The value that a side has in a column once any backfilled value has arrived,
+ * if its changes have not carried that column yet. Absent: it is not known, or
+ * the side will be sent whatever the cell's decision is.
+ */
+static struct value find_expected(const struct cells *x, uint32_t side_id,
+				  uint32_t field)
+{
+	const connection_set bit = catalog_bit(side_id);
+
+	for (size_t i = 0; i < x->n; i++) {
+		const struct backfill_cell *c = &x->list[i];
+
+		if (c->field == field && (c->waiting & bit))
+			return (struct value){.state = VALUE_ABSENT};
+		if (c->field == field && (c->pending & bit))
+			return c->value;
+	}
+	return backfill_initial(catalog_side(x->t->table, side_id), field);
+}
+
+bool backfill_misses_value(struct ledger_turn *t, struct ledger_row *r,
 			   const struct ledger_claim *c)
 {
 	if (t->w->level < LEVEL_DEPLOYS || r->is_read || !c->maker ||
 	    !image_is_row(r->image) ||
 	    !(absent_gainers(t, r->image, c->image) & catalog_bit(c->maker)))
 		return false;
-	const Synod__Definition__Side *side = catalog_side(t->table, c->maker);
-	const struct value *head = absent_values(t, backfill_hide(t, r->image));
+	const struct value *head = absent_values(t, r->image);
 	const struct value *own = absent_values(t, c->image);
+	struct cells x;
 
+	/* Without a backfill, there are no cells. */
+	(void)cells_load(&x, t, r, image_decode(c->image).key);
 	for (uint32_t i = 0; i < t->table->table->n_fields; i++) {
-		const struct value initial = backfill_initial(side, i);
+		const struct value there = find_expected(&x, c->maker, i);
 
 		if ((absent_sides_with(t->table->table, i) &
 		     catalog_bit(c->maker)) &&
 		    !value_is_told(&own[i]) && value_is_told(&head[i]) &&
-		    value_is_told(&initial) && !value_equal(&head[i], &initial))
+		    value_is_told(&there) && !value_equal(&head[i], &there))
 			return true;
 	}
 	return false;

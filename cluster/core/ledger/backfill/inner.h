@@ -182,11 +182,11 @@ void backfill_take_replaced(struct ledger_turn *t, uint32_t target_id,
 /* The image without the columns that are being backfilled. */
 struct bytes backfill_hide(struct ledger_turn *t, struct bytes image);
 /*
- * Does the winner have an own value in a column that the candidate's origin has
- * gained since, and for which no backfill runs? That side then has the initial
- * value, and its next change must not count as having seen the winner's.
+ * Does the winner have a value in a column that the candidate lacks, which its
+ * origin neither has nor will get from a backfill? That side's next change must
+ * then not count as having seen the winner's value.
  */
-bool backfill_misses_value(struct ledger_turn *t, const struct ledger_row *r,
+bool backfill_misses_value(struct ledger_turn *t, struct ledger_row *r,
 			   const struct ledger_claim *c);
 /* An image of the row without the columns whose cells are undecided. */
 struct bytes backfill_hide_undecided(struct ledger_turn *t,
