@@ -26,8 +26,10 @@ out=${OUT:-build/bench}
 baseline=bench/baseline.json
 goal=report
 
+# reladiff 0.6.0 fails on Python 3.15, so it gets Debian's own Python.
 reladiff_make() {
-	python3 -m venv "$home" && "$home/bin/pip" install reladiff==0.6.0 psycopg2-binary
+	/usr/bin/python3 -m venv "$home" &&
+		"$home/bin/pip" install reladiff==0.6.0 psycopg2-binary
 }
 
 case ${1:-} in
@@ -52,13 +54,14 @@ packages="build postgres"
 case " $* " in *" log "*) packages="$packages etcd" ;; esac
 case " $* " in *" events "*) packages="$packages java" ;; esac
 case " $* " in *" move "*) packages="$packages mariadb movers" ;; esac
+case " $* " in *" reconcile "*) packages="$packages reladiff" ;; esac
 case "$*" in *sysbench*) packages="$packages mariadb" ;; esac
 # shellcheck disable=SC2086 # a list of words
 packages_install $packages
 # Its package name has the version of the PostgreSQL that is now installed.
 [ "$vs" != pglogical ] || packages_install pglogical
 case " $* " in *" events "*) kafka_install ;; esac
-case " $* " in *" reconcile "*) server_install reladiff reladiff python3 reladiff_make ;; esac
+case " $* " in *" reconcile "*) server_install reladiff reladiff /usr/bin/python3 reladiff_make ;; esac
 cmake --preset release >/dev/null
 cmake --build --preset release --target synodd synodctl synod-bench
 bench=build/release/bench/synod-bench

@@ -19,6 +19,7 @@
 #include "bench/work.h"
 
 enum { NODES = 3, SAMPLE_MS = 20, WORDS_MAX = 32, EXIT_DIFFERENT = 6 };
+enum { LOG_BYTES = 4096 };
 enum { WALL_S, CPU_S, RSS_MIB, FIGURES };
 
 struct bench {
@@ -91,22 +92,39 @@ static int run_command(struct bench *b, const char *const *words,
 	return fleet_check_alive(b->fleet, e);
 }
 
+static void read_log(const struct bench *b, char text[LOG_BYTES])
+{
+	FILE *log = fopen(b->log, "re");
+
+	text[log ? fread(text, 1, LOG_BYTES - 1, log) : 0] = '\0';
+	if (log)
+		(void)fclose(log);
+}
+
 static int expect_exit(const struct bench *b, const struct cost *cost,
 		       int wanted, struct err *e)
 {
-	char text[300] = "";
+	char text[LOG_BYTES];
 
 	if (cost->exit_code == wanted)
 		return 0;
-	FILE *log = fopen(b->log, "re");
-
-	if (log) {
-		text[fread(text, 1, sizeof text - 1, log)] = '\0';
-		(void)fclose(log);
-	}
+	read_log(b, text);
 	return err_set(e, ERR_CORRUPT,
-		       "the command exited with %d instead of %d: %s",
+		       "the command exited with %d instead of %d: %.300s",
 		       cost->exit_code, wanted, text);
+}
+
+/* reladiff logs an error, but still exits with 0. */
+static int expect_no_error(const struct bench *b, struct err *e)
+{
+	char text[LOG_BYTES];
+
+	read_log(b, text);
+	const char *error = strstr(text, "ERROR");
+
+	return error ? err_set(e, ERR_CORRUPT, "the command failed: %.300s",
+			       error)
+		     : 0;
 }
 
 static int verify(struct bench *b, int wanted, struct cost *cost, struct err *e)
@@ -145,7 +163,8 @@ static int run_reladiff(struct bench *b, long n_segments, struct cost *cost,
 				      "--skip-sort-results", NULL},
 		cost, e);
 
-	return rc ? rc : expect_exit(b, cost, 0, e);
+	return rc || expect_exit(b, cost, 0, e) ? e->code
+						: expect_no_error(b, e);
 }
 
 /* The faster of its default and of the fewest segments that use all CPUs. */
