@@ -94,10 +94,6 @@ static void test_a_backfill_of_another_side_keeps_the_counter(void **state)
 static void test_a_backfill_of_another_side_hides_no_conflict(void **state)
 {
 	for (int order = 0; order < N_ORDERS; order++) {
-		/* WEST's write is not recognized as one. That is a silent case
-		 * of docs/limits/bidirectional-migrations.md. */
-		if (order == N_CAPTURES)
-			continue;
 		begin_model(false);
 		meet_during_backfill(order, LABEL, 0);
 		expect(0, LABEL, 0);

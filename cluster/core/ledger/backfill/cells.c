@@ -8,6 +8,10 @@
 #include "cluster/core/ledger/row_filter/part.h"
 #include "proto/level.h"
 
+/* CELL_SHARING says that two more sets of sides follow. Only CELL_UNCERTAIN
+ * occurs below LEVEL_DEPLOYS. */
+enum { CELL_UNCERTAIN = 1, CELL_UNSENT = 2, CELL_SHARING = 4 };
+
 struct cell_value *cell_find(const struct backfill_cell *c,
 			     uint32_t connection_id)
 {
@@ -53,6 +57,18 @@ static bool is_current(const struct cells *x, uint32_t field,
 		(!q || q->index < v->index));
 }
 
+static void read_flags(struct value_reader *in, struct backfill_cell *c)
+{
+	const uint64_t flags = value_read_varint(in);
+
+	c->is_uncertain = flags & CELL_UNCERTAIN;
+	c->is_unsent = flags & CELL_UNSENT;
+	if (flags & CELL_SHARING) {
+		c->assumed = connection_set_read(in);
+		c->counted = connection_set_read(in);
+	}
+}
+
 static void read_cell(struct cells *x, struct value_reader *in,
 		      struct value_reader *values)
 {
@@ -63,7 +79,7 @@ static void read_cell(struct cells *x, struct value_reader *in,
 	c->index = value_read_varint(in);
 	c->owner_id = (uint32_t)value_read_varint(in);
 	c->conflicting = connection_set_read(in);
-	c->is_uncertain = value_read_varint(in);
+	read_flags(in, c);
 	c->waiting = connection_set_read(in);
 	c->pending = connection_set_read(in);
 	c->overwritten = connection_set_read(in);
@@ -143,6 +159,22 @@ static void note_copies(const struct cells *x, struct backfill_cell *c)
 		c->copied |= c->waiting;
 }
 
+/* A side that has echoed a value no longer has the one that it reported. That
+ * matters if the cell is to be decided again. */
+static void note_arrivals(const struct cells *x, struct backfill_cell *c)
+{
+	const connection_set arrived =
+		c->pending & ~find_lagging(x, c->index, c->pending);
+	const bool is_forgotten = c->waiting && x->t->w->level >= LEVEL_DEPLOYS;
+
+	for (size_t i = 0; is_forgotten && i < c->n_values; i++)
+		if (arrived & maker_bit(c->values[i].connection_id))
+			c->values[i].now =
+				(struct value){.state = VALUE_ABSENT};
+	c->pending &= ~arrived;
+	c->assumed &= ~(arrived | c->waiting);
+}
+
 /* Updates a cell with the requests and echoes since it was saved. */
 static void refresh_cell(const struct cells *x, struct backfill_cell *c)
 {
@@ -169,7 +201,7 @@ static void refresh_cell(const struct cells *x, struct backfill_cell *c)
 	}
 	c->pending &= sides & t->sources & t->targets & ~c->waiting;
 	c->overwritten &= ~c->waiting;
-	c->pending = find_lagging(x, c->index, c->pending);
+	note_arrivals(x, c);
 	if (!value_is_told(&c->written))
 		c->unread = find_lagging(x, c->index,
 					 c->unread & sides & ~c->waiting);
@@ -250,6 +282,19 @@ static bool is_worth_saving(const struct cells *x,
 	       value_is_told(&c->written);
 }
 
+static void write_flags(const struct backfill_cell *c, struct value_buf *out)
+{
+	const bool has_sets = c->assumed || c->counted;
+
+	value_buf_varint(out, (c->is_uncertain ? CELL_UNCERTAIN : 0U) |
+				      (c->is_unsent ? CELL_UNSENT : 0U) |
+				      (has_sets ? CELL_SHARING : 0U));
+	if (has_sets) {
+		connection_set_write(out, c->assumed);
+		connection_set_write(out, c->counted);
+	}
+}
+
 static void write_cell(const struct backfill_cell *c, struct value_buf *out,
 		       struct value_buf *values)
 {
@@ -257,7 +302,7 @@ static void write_cell(const struct backfill_cell *c, struct value_buf *out,
 	value_buf_varint(out, c->index);
 	value_buf_varint(out, c->owner_id);
 	connection_set_write(out, c->conflicting);
-	value_buf_varint(out, c->is_uncertain);
+	write_flags(c, out);
 	connection_set_write(out, c->waiting);
 	connection_set_write(out, c->pending);
 	connection_set_write(out, c->overwritten);

@@ -13,14 +13,6 @@
 #include "proto/counter.h"
 #include "proto/level.h"
 
-/* One column of a change, or of a row that was read. */
-struct column_change {
-	uint32_t source_id;
-	struct value now;
-	struct value was; /* absent: its source does not say */
-	bool is_insert;
-};
-
 static bool is_counter(const struct cells *x, const struct backfill_cell *c)
 {
 	return counter_is(x->t->table->table->fields[c->field]);
@@ -112,6 +104,8 @@ static struct cell_value *report_value(struct cells *x, struct backfill_cell *c,
 	v->first = value_is_told(&u->was) ? u->was : u->now;
 	if (is_shared && value_is_told(&head))
 		v->first = head;
+	else if (is_shared)
+		shared_open(x, c, u, v);
 	if (awaits_delete(x->r, u->source_id)) {
 		c->is_uncertain = true;
 		c->inserted |= c->waiting;
@@ -207,7 +201,7 @@ static struct value find_old_value(const struct cells *x,
 	if (may_correct && is_counter(x, c) &&
 	    ((c->copied | c->inserted) & bit))
 		correct_value(x, c, v, u->now);
-	return v->now;
+	return shared_find_old(x, c, u, v);
 }
 
 static void take_undecided(struct cells *x, struct backfill_cell *c,
@@ -237,7 +231,10 @@ static void take_undecided(struct cells *x, struct backfill_cell *c,
 		return;
 	}
 	v->now = sum;
-	c->is_uncertain |= is_changed && !(c->waiting & bit);
+	if (is_changed && !(c->waiting & bit)) {
+		c->is_uncertain = true;
+		shared_count(x, c, u);
+	}
 	u->was = u->now = (struct value){.state = VALUE_ABSENT};
 }
 
@@ -248,6 +245,7 @@ static void take_column(struct cells *x, struct backfill_cell *c,
 	const struct cell_value *own = cell_find(c, u->source_id);
 
 	take_unread(x, c, u);
+	shared_check(x, c, u);
 	/* SQLite reports NULL as the old value if it missed increments. */
 	if (is_counter(x, c) && u->was.state == VALUE_NULL &&
 	    u->now.state == VALUE_SET && ((c->pending | c->waiting) & bit) &&
@@ -410,9 +408,10 @@ void backfill_finish(struct ledger_turn *t, uint32_t source_id,
 	for (struct backfill_cell *cell = x.list; cell < x.list + x.n; cell++) {
 		is_overwritten |=
 			(cell->pending & cell->overwritten & bit) != 0;
-		if (!value_is_told(&cell->written))
-			continue;
-		decide_written(&x, cell, source_id);
+		if (value_is_told(&cell->written))
+			decide_written(&x, cell, source_id);
+		else if (cell->is_unsent)
+			shared_address(&x, cell);
 		if (cell->receivers)
 			turn_speak_own(t);
 	}

@@ -75,6 +75,19 @@ struct value cell_current(const struct cells *x, const struct backfill_cell *c)
 	return value_is_told(&head) ? head : c->value;
 }
 
+struct value cell_base(const struct cells *x, const struct backfill_cell *c,
+		       uint32_t connection_id)
+{
+	for (size_t i = 0; i < x->r->n_olds; i++) {
+		const struct row_old *old = &x->r->olds[i];
+
+		if ((old->mask & catalog_bit(connection_id)) &&
+		    old->image.len && image_is_row(old->image))
+			return absent_values(x->t, old->image)[c->field];
+	}
+	return (struct value){.state = VALUE_ABSENT};
+}
+
 connection_set cell_find_conflicting(const struct cells *x,
 				     const struct backfill_cell *c)
 {
@@ -263,6 +276,18 @@ static struct journal_record describe_conflict(const struct cells *x,
 	return j;
 }
 
+void cell_journal_always(const struct cells *x, const struct backfill_cell *c,
+			 uint32_t loser_id, struct value lost)
+{
+	struct journal_record j = describe_conflict(
+		x, c->field,
+		&(struct candidate){.connection_id = c->owner_id,
+				    .value = c->value},
+		&(struct candidate){.connection_id = loser_id, .value = lost});
+
+	journal_insert(x->t, &j);
+}
+
 bool cell_journal(const struct cells *x, struct backfill_cell *c,
 		  uint32_t loser_id, struct value lost)
 {
@@ -272,13 +297,7 @@ bool cell_journal(const struct cells *x, struct backfill_cell *c,
 	    !backfill_is_own_value(&lost, &initial) ||
 	    value_equal(&lost, &c->value) || value_equal(&lost, &c->replaced))
 		return false;
-	struct journal_record j = describe_conflict(
-		x, c->field,
-		&(struct candidate){.connection_id = c->owner_id,
-				    .value = c->value},
-		&(struct candidate){.connection_id = loser_id, .value = lost});
-
-	journal_insert(x->t, &j);
+	cell_journal_always(x, c, loser_id, lost);
 	c->replaced = lost;
 	return true;
 }
@@ -431,8 +450,8 @@ void cell_decide(struct cells *x, struct backfill_cell *c)
 }
 
 /* -- delivering ------------------------------------------------------------ */
-static struct bytes with_cell(const struct cells *x,
-			      const struct backfill_cell *c, struct bytes image)
+struct bytes cell_overlay(const struct cells *x, const struct backfill_cell *c,
+			  struct bytes image)
 {
 	struct value_buf buf = {0};
 
@@ -449,10 +468,10 @@ static void update_row(struct cells *x, const struct backfill_cell *c)
 	struct ledger_row *r = x->r;
 
 	if (r->is_known && c->receivers && !image_is_delete(r->image)) {
-		r->image = with_cell(x, c, r->image);
+		r->image = cell_overlay(x, c, r->image);
 		x->is_head_changed = true;
 	} else if (!r->is_known && r->n_olds) {
-		r->olds[0].image = with_cell(x, c, r->olds[0].image);
+		r->olds[0].image = cell_overlay(x, c, r->olds[0].image);
 		base_put(x->t, r, &r->olds[0]);
 	}
 }
@@ -468,7 +487,7 @@ static void keep_pending_values(const struct cells *x, struct backfill_cell *c)
 		struct cell_value *v = cell_open(c, connection_first(rest));
 
 		if (!value_is_told(&v->now))
-			v->now = shared->now;
+			v->now = c->counted ? shared->first : shared->now;
 	}
 	for (size_t i = 0; i < c->n_values; i++) {
 		const struct cell_value v = c->values[i];
@@ -495,9 +514,10 @@ void cell_set(struct cells *x, struct backfill_cell *c, struct value value,
 		update_row(x, c);
 	}
 	c->pending = c->receivers & t->sources;
+	c->assumed &= c->pending;
 	keep_pending_values(x, c);
 	c->index = x->t->w->index;
-	c->waiting = c->copied = c->inserted = 0;
+	c->waiting = c->copied = c->inserted = c->counted = 0;
 	c->is_uncertain = false;
 }
 

@@ -3,6 +3,7 @@
 #include "cluster/core/ledger/backfill/reread.h"
 
 #include "cluster/core/ledger/row/absent.h"
+#include "proto/level.h"
 
 void identity_leave_key(struct ledger_turn *t, const struct ledger_row *r,
 			const struct ledger_claim *claim)
@@ -58,6 +59,8 @@ static void move_undecided(struct cells *x, struct backfill_cell *c,
 	c->value = stray;
 	c->index = x->t->w->index;
 	c->is_uncertain = true;
+	/* The row gets its new key after any value that is on its way. */
+	c->pending = c->assumed = 0;
 	if (value_is_told(&a->now) && !cell_find(c, a->source_id))
 		*cell_open(c, a->source_id) = (struct cell_value){
 			a->source_id, c->index, a->now, a->now};
@@ -67,7 +70,13 @@ static void move_undecided(struct cells *x, struct backfill_cell *c,
 static void take_arrival(struct cells *x, struct backfill_cell *c,
 			 struct arrival *a)
 {
-	if (a->old && a->old->pending && !value_is_told(&a->known))
+	/* A value that only sharing sides are sent must not replace that of a
+	 * side which still waits. */
+	const bool is_waiting = x->t->w->level >= LEVEL_DEPLOYS && a->old &&
+				(a->old->waiting & catalog_bit(a->source_id));
+
+	if (a->old && a->old->pending && !is_waiting &&
+	    !value_is_told(&a->known))
 		a->known = a->old->value;
 	if (a->old && a->old->waiting && !value_is_told(&a->known)) {
 		move_undecided(x, c, a);

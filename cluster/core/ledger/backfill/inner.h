@@ -39,6 +39,13 @@ struct backfill_cell {
 	/* Waiting sides that may have got the other sides' value with a version
 	 * of the row: by a change, or only if they had no such row. */
 	connection_set copied, inserted;
+	/* Sharing sides whose recorded value is only what another sharing side
+	 * has reported without a before image. */
+	connection_set assumed;
+	bool is_unsent; /* the current change is that report */
+	/* Sides that have their own recorded value in an undecided counter.
+	 * Unless this is empty, all others have the first shared value. */
+	connection_set counted;
 	struct value replaced; /* by the writer itself, or last journaled */
 	struct cell_value *values;
 	size_t n_values;
@@ -58,6 +65,14 @@ struct cells {
 	connection_set replayed;
 	uint64_t replay_indexes[CATALOG_CONNECTIONS + 1];
 	bool is_stored, is_head_changed;
+};
+
+/* One column of a change, or of a row that was read. */
+struct column_change {
+	uint32_t source_id;
+	struct value now;
+	struct value was; /* absent: its source does not say */
+	bool is_insert;
 };
 
 /* -- job.c ----------------------------------------------------------------- */
@@ -119,6 +134,9 @@ struct value cell_initial(const struct cells *x, uint32_t field,
 struct value cell_head(const struct cells *x, const struct backfill_cell *c);
 /* The decided value, or a later one. */
 struct value cell_current(const struct cells *x, const struct backfill_cell *c);
+/* The column in the row that the ledger remembers for the side; or absent. */
+struct value cell_base(const struct cells *x, const struct backfill_cell *c,
+		       uint32_t connection_id);
 /* The sides for which the winning version's value counts as a captured write,
  * and not as one that its changes merely carry. The cell must be undecided. */
 connection_set cell_find_conflicting(const struct cells *x,
@@ -144,12 +162,39 @@ static inline bool cell_is_complete(const struct cells *x,
  * that unless it is the side's initial value, and says whether it did. */
 bool cell_journal(const struct cells *x, struct backfill_cell *c,
 		  uint32_t loser_id, struct value lost);
+/* Journals that c->value replaces the side's value, whatever that is. */
+void cell_journal_always(const struct cells *x, const struct backfill_cell *c,
+			 uint32_t loser_id, struct value lost);
+/* The image with c->value in the cell's column. */
+struct bytes cell_overlay(const struct cells *x, const struct backfill_cell *c,
+			  struct bytes image);
 /* Chooses among the reported values, and journals those that lose. */
 void cell_decide(struct cells *x, struct backfill_cell *c);
 /* Sets the decided value, and the sides to which cells_send() sends it. */
 void cell_set(struct cells *x, struct backfill_cell *c, struct value value,
 	      connection_set receivers);
 void cells_send(struct cells *x);
+
+/* -- shared.c: sides that already replicate the column --------------------- */
+/* The change is the first to report the shared value `v`, and no version in
+ * flight has the column. This may correct v->first. */
+void shared_open(const struct cells *x, struct backfill_cell *c,
+		 const struct column_change *u, struct cell_value *v);
+/* Sets the receivers of a value that shared_open() has left unsent. */
+void shared_address(const struct cells *x, struct backfill_cell *c);
+/* Call this first for each change. If it contradicts what its side was assumed
+ * to have, that value enters conflict resolution or the journal. */
+void shared_check(struct cells *x, struct backfill_cell *c,
+		  struct column_change *u);
+/* The value before a change that has no before image. `v` stands for its side
+ * in the undecided cell. */
+struct value shared_find_old(const struct cells *x,
+			     const struct backfill_cell *c,
+			     const struct column_change *u,
+			     const struct cell_value *v);
+/* Notes a sharing side's increment, which the other sides are not sent. */
+void shared_count(const struct cells *x, struct backfill_cell *c,
+		  const struct column_change *u);
 
 /* -- bulk.c ---------------------------------------------------------------- */
 /*

@@ -1,0 +1,188 @@
+/* WEST and EAST share the columns and have no before images. NORTH joins them,
+ * and must be read because it may have values of its own. */
+#include "backfill_model.h"
+#include "tests/unit/unit.h"
+
+/* The sharing sides have `shared` in row 0, and NORTH has `own`. */
+static void join(bool keeps_base, int field, int64_t shared, int64_t own)
+{
+	begin_model(false);
+	m.rig.pair->keeps_base = keeps_base;
+	migrate(WEST);
+	migrate(EAST);
+	settle();
+	update(WEST, 0, field, shared);
+	settle();
+	m.sides[NORTH].has_columns = true;
+	m.sides[NORTH].rows[0].values[field] = own;
+	migrate(NORTH);
+}
+
+/* All changes arrive, but no reader makes progress. */
+static void deliver_all(void)
+{
+	for (int round = 0; round < 3; round++)
+		for (uint32_t id = 1; id <= N_SIDES; id++)
+			while (capture(id) || apply(id, false))
+				continue;
+}
+
+static void update_and_deliver(uint32_t id, int field, int64_t n)
+{
+	update(id, 0, field, n);
+	deliver_all();
+}
+
+static void test_a_write_reaches_the_other_sharing_side(void **state)
+{
+	for (int i = 0; i < 4; i++) {
+		join(i / 2, LABEL, 5, 0);
+		update_and_deliver(WEST, LABEL, 7);
+		if (i % 2)
+			update_and_deliver(EAST, VISITS, 1);
+		settle();
+		expect(0, LABEL, 7);
+		assert_int_equal(figures(&m.rig).n_conflicts, 0);
+		end_model();
+	}
+}
+
+static void test_the_joining_side_keeps_its_values(void **state)
+{
+	for (int i = 0; i < 8; i++) {
+		const int field = LABEL + i % 2;
+
+		join(i / 4, field, 0, 9);
+		update(WEST, 0, VISITS, 1);
+		if (i / 2 % 2)
+			deliver_all();
+		update_and_deliver(EAST, VISITS, 1);
+		assert_int_equal(m.sides[NORTH].rows[0].values[field], 9);
+		settle();
+		expect(0, field, 9);
+		end_model();
+	}
+}
+
+static void test_a_write_and_an_own_value_conflict(void **state)
+{
+	join(false, LABEL, 5, 9);
+	update_and_deliver(WEST, LABEL, 7);
+	update_and_deliver(EAST, VISITS, 1);
+	settle();
+	expect(0, LABEL, 7);
+	assert_int_equal(count_journaled(0, LABEL, 9), 1);
+	end_model();
+}
+
+/* WEST sets or clears the label, and EAST updates another column. */
+static void test_the_later_of_two_concurrent_updates_wins(void **state)
+{
+	for (int i = 0; i < 8; i++) {
+		const int64_t label = i % 2 ? 7 : 0;
+		const bool is_west_later = i / 2 % 2;
+
+		join(false, LABEL, 5, 0);
+		if (is_west_later)
+			update(EAST, 0, VISITS, 1);
+		update(WEST, 0, LABEL, label);
+		if (!is_west_later)
+			update(EAST, 0, VISITS, 1);
+		capture_all(i / 4 ? EAST : WEST);
+		settle();
+		expect(0, LABEL, is_west_later ? label : 5);
+		assert_int_equal(
+			count_journaled(0, LABEL, is_west_later ? 5 : label),
+			1);
+		end_model();
+	}
+}
+
+/* NORTH is not read before the winning write reaches it. */
+static void test_the_winner_of_a_conflict_hides_no_own_value(void **state)
+{
+	join(false, LABEL, 5, 9);
+	m.sides[NORTH].is_in_doubt = true;
+	update(EAST, 0, VISITS, 1);
+	update_and_deliver(WEST, LABEL, 7);
+	settle();
+	expect(0, LABEL, 7);
+	assert_int_equal(count_journaled(0, LABEL, 9), 1);
+	end_model();
+}
+
+/* Only EAST has before images, and it writes the label or another column. */
+static void test_a_before_image_shows_the_other_sides_write(void **state)
+{
+	for (int i = 0; i < 4; i++) {
+		const int64_t label = i % 2 ? 7 : 0;
+		const bool is_written = i / 2;
+
+		join(false, LABEL, 5, 0);
+		update(WEST, 0, LABEL, label);
+		m.has_before = true;
+		update(EAST, 0, is_written ? LABEL : VISITS, 8);
+		settle();
+		expect(0, LABEL, is_written ? 8 : label);
+		if (is_written)
+			assert_int_equal(count_journaled(0, LABEL, label), 1);
+		end_model();
+	}
+}
+
+static void test_no_side_undoes_an_increment(void **state)
+{
+	for (int keeps_base = 0; keeps_base < 2; keeps_base++) {
+		join(keeps_base, POINTS, 5, 100);
+		update_and_deliver(WEST, POINTS, 1);
+		update_and_deliver(EAST, VISITS, 1);
+		update_and_deliver(EAST, POINTS, 2);
+		update_and_deliver(WEST, VISITS, 1);
+		update_and_deliver(WEST, POINTS, 4);
+		settle();
+		expect(0, POINTS, 112);
+		end_model();
+	}
+}
+
+static void test_a_kept_base_counts_equal_increments(void **state)
+{
+	join(true, POINTS, 5, 100);
+	update(WEST, 0, POINTS, 1);
+	update(EAST, 0, POINTS, 1);
+	deliver_all();
+	settle();
+	expect(0, POINTS, 107);
+	end_model();
+}
+
+/* WEST's update wins against EAST's delete, and so restores the row there. */
+static void test_a_restored_row_gets_the_write(void **state)
+{
+	join(false, LABEL, 5, 0);
+	delete_or_insert(EAST, 0);
+	update_and_deliver(WEST, LABEL, 7);
+	update_and_deliver(EAST, VISITS, 1);
+	settle();
+	expect(0, LABEL, 7);
+	end_model();
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_a_write_reaches_the_other_sharing_side),
+		cmocka_unit_test(test_the_joining_side_keeps_its_values),
+		cmocka_unit_test(test_a_write_and_an_own_value_conflict),
+		cmocka_unit_test(test_the_later_of_two_concurrent_updates_wins),
+		cmocka_unit_test(
+			test_a_before_image_shows_the_other_sides_write),
+		cmocka_unit_test(
+			test_the_winner_of_a_conflict_hides_no_own_value),
+		cmocka_unit_test(test_no_side_undoes_an_increment),
+		cmocka_unit_test(test_a_kept_base_counts_equal_increments),
+		cmocka_unit_test(test_a_restored_row_gets_the_write),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
