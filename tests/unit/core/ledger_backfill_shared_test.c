@@ -111,6 +111,22 @@ static void test_the_winner_of_a_conflict_hides_no_own_value(void **state)
 	end_model();
 }
 
+/* WEST's later update of another column wins, but takes EAST's label. WEST
+ * updates the row again before it has that label. */
+static void test_a_losing_version_keeps_its_write(void **state)
+{
+	join(false, LABEL, 5, 0);
+	update_and_deliver(WEST, VISITS, 1);
+	update(EAST, 0, LABEL, 7);
+	update(WEST, 0, VISITS, 1);
+	capture_all(WEST);
+	capture_all(EAST);
+	update(WEST, 0, VISITS, 1);
+	settle();
+	expect(0, LABEL, 7);
+	end_model();
+}
+
 /* Only EAST has before images, and it writes the label or another column. */
 static void test_a_before_image_shows_the_other_sides_write(void **state)
 {
@@ -179,6 +195,7 @@ int main(void)
 			test_a_before_image_shows_the_other_sides_write),
 		cmocka_unit_test(
 			test_the_winner_of_a_conflict_hides_no_own_value),
+		cmocka_unit_test(test_a_losing_version_keeps_its_write),
 		cmocka_unit_test(test_no_side_undoes_an_increment),
 		cmocka_unit_test(test_a_kept_base_counts_equal_increments),
 		cmocka_unit_test(test_a_restored_row_gets_the_write),

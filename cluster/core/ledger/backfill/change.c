@@ -375,8 +375,13 @@ static void decide_written(struct cells *x, struct backfill_cell *c,
 			   uint32_t source_id)
 {
 	const struct value head = cell_head(x, c);
+	/* An earlier version has stayed the winner, and only now got the value.
+	 * Sides count as having that version although they lack the value. */
+	const bool is_added = x->t->w->level >= LEVEL_DEPLOYS &&
+			      x->r->index != x->t->w->index &&
+			      value_equal(&head, &c->written);
 	connection_set receivers =
-		c->is_uncertain ? x->t->table->members : c->waiting;
+		c->is_uncertain || is_added ? x->t->table->members : c->waiting;
 
 	if (value_equal(&head, &c->written))
 		receivers = x->r->is_insert && x->r->maker == source_id
