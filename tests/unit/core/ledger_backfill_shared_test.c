@@ -184,6 +184,22 @@ static void test_a_restored_row_gets_the_write(void **state)
 	end_model();
 }
 
+/* WEST's write decides the cell, and NORTH is read before that arrives. */
+static void test_the_joining_side_writes_after_it_was_read(void **state)
+{
+	join(false, LABEL, 5, 9);
+	assert_false(apply(NORTH, false));
+	update(WEST, 0, VISITS, 1);
+	update(WEST, 0, LABEL, 7);
+	capture_all(WEST);
+	read_next(NORTH);
+	update(NORTH, 0, LABEL, 8);
+	capture_all(NORTH);
+	settle();
+	expect(0, LABEL, 8);
+	end_model();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -199,6 +215,8 @@ int main(void)
 		cmocka_unit_test(test_no_side_undoes_an_increment),
 		cmocka_unit_test(test_a_kept_base_counts_equal_increments),
 		cmocka_unit_test(test_a_restored_row_gets_the_write),
+		cmocka_unit_test(
+			test_the_joining_side_writes_after_it_was_read),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

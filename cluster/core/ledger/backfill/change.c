@@ -182,6 +182,23 @@ static void take_unread(const struct cells *x, struct backfill_cell *c,
 		bulk_journal(x, c, u->source_id, u->now);
 }
 
+/* Likewise for a row that was read there. Without a before image, only that
+ * value shows whether the side's next update writes the column. */
+static void take_unread_row(const struct cells *x, struct backfill_cell *c,
+			    uint32_t side_id, struct value found)
+{
+	if (x->t->w->level >= LEVEL_DEPLOYS && value_is_told(&found) &&
+	    (c->unread & c->pending & catalog_bit(side_id))) {
+		struct cell_value *own = cell_open(c, side_id);
+
+		own->now = found;
+		own->index = x->t->w->index;
+	}
+	take_unread(
+		x, c,
+		&(struct column_change){.source_id = side_id, .now = found});
+}
+
 /* The side's value before the change, which may correct what `v` has. */
 static struct value find_old_value(const struct cells *x,
 				   const struct backfill_cell *c,
@@ -447,9 +464,7 @@ void backfill_take_overwritten(struct ledger_turn *t, uint32_t target_id,
 	const struct value *now = absent_values(t, change);
 
 	for (struct backfill_cell *c = x.list; c < x.list + x.n; c++) {
-		take_unread(&x, c,
-			    &(struct column_change){.source_id = target_id,
-						    .now = was[c->field]});
+		take_unread_row(&x, c, target_id, was[c->field]);
 		/* The change is from before the side had gained the field. */
 		if ((c->waiting & catalog_bit(target_id)) &&
 		    !cell_find(c, target_id))
@@ -668,7 +683,7 @@ static void take_two_way(struct ledger_turn *t, uint32_t source_id,
 		if (cell->waiting && value_is_told(&u.now))
 			take_column(&x, cell, &u);
 		else
-			take_unread(&x, cell, &u);
+			take_unread_row(&x, cell, source_id, u.now);
 	}
 	cells_send(&x);
 	cells_save(&x);
