@@ -200,6 +200,95 @@ static void test_the_joining_side_writes_after_it_was_read(void **state)
 	end_model();
 }
 
+static unsigned draw(unsigned n)
+{
+	m.random = m.random * 6364136223846793005U + 1442695040888963407U;
+	return (unsigned)(m.random >> 33) % n;
+}
+
+enum { OWN_LABEL = 2, STEPS_MAX = 120, LABELS_MAX = STEPS_MAX + 3 };
+
+/* Sets is_due for each label of row 0, unless a later write follows it on the
+ * side that wrote it, or replaces it on a side that has it. */
+static void write_at_random(bool *is_due)
+{
+	int64_t last[N_SIDES + 1] = {[NORTH] = OWN_LABEL};
+	int64_t next = OWN_LABEL + 1;
+
+	for (unsigned steps = draw(STEPS_MAX); steps > 0; steps--) {
+		const uint32_t id = 1 + draw(N_SIDES);
+		const unsigned step = draw(24);
+
+		if (step < 1) {
+			is_due[m.sides[id].rows[0].values[LABEL]] = false;
+			is_due[last[id]] = false;
+			is_due[next] = true;
+			last[id] = next;
+			update(id, 0, LABEL, next++);
+		} else if (step < 4) {
+			update(id, 0, VISITS, 1);
+		} else if (step < 14) {
+			capture(id);
+		} else if (step < 23) {
+			apply(id, !draw(5));
+		} else {
+			read_next(id);
+		}
+	}
+}
+
+/* Returns -1 if the version has no label. */
+static int64_t label_of(struct bytes version)
+{
+	struct value values[N_FIELDS] = {0};
+	struct change c;
+
+	assert_int_equal(change_decode(version, &c), 0);
+	assert_int_equal(change_values(&c, values), 0);
+	return value_is_told(&values[LABEL]) ? values[LABEL].i64 : -1;
+}
+
+/* In a merge by column, either version's label can lose. */
+static bool has_lost_conflict(int64_t label)
+{
+	struct ledger_conflict c = {0};
+
+	while (ledger_next_conflict(&m.rig.kv, c.id + 1, &c)) {
+		const struct bytes winner =
+			c.is_a_winner ? c.a.change : c.b.change;
+		const int64_t kept = label_of(c.result.len ? c.result : winner);
+
+		if (kept >= 0 && kept != label &&
+		    (label_of(c.a.change) == label ||
+		     label_of(c.b.change) == label))
+			return true;
+	}
+	return false;
+}
+
+static void test_each_label_is_kept_or_journaled(void **state)
+{
+	for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+		bool is_due[LABELS_MAX] = {false, true, seed / 2 % 2};
+
+		join(seed % 2, LABEL, 1, is_due[OWN_LABEL] ? OWN_LABEL : 0);
+		for (uint32_t id = 1; id <= N_SIDES; id++)
+			m.sides[id].is_in_doubt = true;
+		m.random = seed;
+		write_at_random(is_due);
+		settle();
+		const int64_t kept = m.sides[WEST].rows[0].values[LABEL];
+
+		expect(0, LABEL, kept);
+		for (int64_t label = 1; label < LABELS_MAX; label++)
+			if (is_due[label] && label != kept &&
+			    !has_lost_conflict(label))
+				fail_msg("seed %d loses the label %d",
+					 (int)seed, (int)label);
+		end_model();
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -217,6 +306,7 @@ int main(void)
 		cmocka_unit_test(test_a_restored_row_gets_the_write),
 		cmocka_unit_test(
 			test_the_joining_side_writes_after_it_was_read),
+		cmocka_unit_test(test_each_label_is_kept_or_journaled),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -255,11 +255,40 @@ static void take_undecided(struct cells *x, struct backfill_cell *c,
 	u->was = u->now = (struct value){.state = VALUE_ABSENT};
 }
 
+/*
+ * A change without a before image writes a decided cell. If the side's previous
+ * change was restated with the current value, conflict resolution assumes that
+ * the side has seen that value, and so journals nothing.
+ */
+static void journal_unseen(const struct cells *x, const struct backfill_cell *c,
+			   const struct column_change *u, struct value known)
+{
+	const struct value current = cell_current(x, c);
+	const struct value base = cell_base(x, c, u->source_id);
+
+	/* An old value that equals the current one is rebase_column()'s. */
+	if (x->t->w->level < LEVEL_DEPLOYS || is_counter(x, c) ||
+	    !row_last(x->r, u->source_id) || value_equal(&u->was, &current) ||
+	    !((x->r->has & catalog_bit(u->source_id)) ||
+	      value_equal(&base, &current)))
+		return;
+	cell_journal(x,
+		     &(struct backfill_cell){.field = c->field,
+					     .value = u->now,
+					     .owner_id = u->source_id,
+					     .replaced = known},
+		     cell_find_writer(x, c), current);
+}
+
 static void take_column(struct cells *x, struct backfill_cell *c,
 			struct column_change *u)
 {
 	const connection_set bit = catalog_bit(u->source_id);
 	const struct cell_value *own = cell_find(c, u->source_id);
+	const struct value known =
+		own ? own->now : (struct value){.state = VALUE_ABSENT};
+	const bool may_be_restated = !value_is_told(&u->was) && !u->is_insert &&
+				     ((c->pending | c->overwritten) & bit);
 
 	take_unread(x, c, u);
 	shared_check(x, c, u);
@@ -277,6 +306,8 @@ static void take_column(struct cells *x, struct backfill_cell *c,
 		u->now = cell_current(x, c);
 	if (c->waiting)
 		take_undecided(x, c, u);
+	else if (may_be_restated)
+		journal_unseen(x, c, u, known);
 }
 
 /* -- captured changes ------------------------------------------------------ */

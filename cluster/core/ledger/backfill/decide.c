@@ -88,6 +88,17 @@ struct value cell_base(const struct cells *x, const struct backfill_cell *c,
 	return (struct value){.state = VALUE_ABSENT};
 }
 
+uint32_t cell_find_writer(const struct cells *x, const struct backfill_cell *c)
+{
+	struct credits credits;
+
+	credits_read(x->t, x->r, 0, &credits);
+	for (size_t i = 0; i < credits.n; i++)
+		if (credits.list[i].field == c->field)
+			return credits.list[i].connection_id;
+	return x->r->maker ? x->r->maker : c->owner_id;
+}
+
 connection_set cell_find_conflicting(const struct cells *x,
 				     const struct backfill_cell *c)
 {

@@ -137,6 +137,8 @@ struct value cell_current(const struct cells *x, const struct backfill_cell *c);
 /* The column in the row that the ledger remembers for the side; or absent. */
 struct value cell_base(const struct cells *x, const struct backfill_cell *c,
 		       uint32_t connection_id);
+/* The origin of the winning version's value, as far as that is recorded. */
+uint32_t cell_find_writer(const struct cells *x, const struct backfill_cell *c);
 /* The sides for which the winning version's value counts as a captured write,
  * and not as one that its changes merely carry. The cell must be undecided. */
 connection_set cell_find_conflicting(const struct cells *x,
