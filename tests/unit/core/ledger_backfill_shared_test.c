@@ -200,6 +200,38 @@ static void test_the_joining_side_writes_after_it_was_read(void **state)
 	end_model();
 }
 
+static void read_all(uint32_t id)
+{
+	for (int i = 0; i <= N_ROWS; i++)
+		read_next(id);
+	capture_all(id);
+}
+
+/* EAST increments before it has WEST's value, and applies that value after
+ * NORTH was read. */
+static void test_a_late_shared_value_is_no_decrement(void **state)
+{
+	for (int i = 0; i < 4; i++) {
+		join(false, POINTS, 5, 100);
+		assert_false(apply(NORTH, false));
+		assert_false(apply(WEST, false));
+		update(WEST, 0, VISITS, 1);
+		capture_all(WEST);
+		update(EAST, 0, POINTS, 1);
+		if (i % 2)
+			capture_all(EAST);
+		read_all(NORTH);
+		if (i / 2)
+			read_all(WEST);
+		assert_true(apply(EAST, false));
+		assert_int_equal(m.sides[EAST].rows[0].values[POINTS], 5);
+		update(EAST, 0, VISITS, 1);
+		settle();
+		expect(0, POINTS, 106);
+		end_model();
+	}
+}
+
 static unsigned draw(unsigned n)
 {
 	m.random = m.random * 6364136223846793005U + 1442695040888963407U;
@@ -289,6 +321,55 @@ static void test_each_label_is_kept_or_journaled(void **state)
 	}
 }
 
+/* Returns the sum of the increments. Only the sharing sides make any, and only
+ * before the readers start. */
+static int64_t count_at_random(bool is_reading)
+{
+	int64_t sum = 0;
+
+	for (unsigned steps = draw(STEPS_MAX / 2); steps > 0; steps--) {
+		const uint32_t id = 1 + draw(is_reading ? N_SIDES : EAST);
+		const unsigned step = draw(16);
+
+		if (step < 2 && !is_reading) {
+			update(id, 0, POINTS, 1);
+			sum++;
+		} else if (step < 4) {
+			update(id, 0, VISITS, 1);
+		} else if (step < 10) {
+			capture(id);
+		} else if (step < 13 && (is_reading || !draw(4))) {
+			apply(id, !draw(5));
+		} else if (is_reading) {
+			read_next(id);
+		}
+	}
+	return sum;
+}
+
+static void test_each_withheld_increment_counts_once(void **state)
+{
+	for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+		join(false, POINTS, 5, 100);
+		m.random = seed;
+		update(WEST, 0, VISITS, 1);
+		capture_all(WEST);
+		const int64_t sum = 105 + count_at_random(false);
+
+		capture_all(WEST);
+		capture_all(EAST);
+		(void)count_at_random(true);
+		settle();
+		if (m.sides[WEST].rows[0].values[POINTS] != sum)
+			fail_msg("seed %d ends with %d instead of %d",
+				 (int)seed,
+				 (int)m.sides[WEST].rows[0].values[POINTS],
+				 (int)sum);
+		expect(0, POINTS, sum);
+		end_model();
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -307,6 +388,8 @@ int main(void)
 		cmocka_unit_test(
 			test_the_joining_side_writes_after_it_was_read),
 		cmocka_unit_test(test_each_label_is_kept_or_journaled),
+		cmocka_unit_test(test_a_late_shared_value_is_no_decrement),
+		cmocka_unit_test(test_each_withheld_increment_counts_once),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

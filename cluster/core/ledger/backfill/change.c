@@ -240,7 +240,7 @@ static void take_undecided(struct cells *x, struct backfill_cell *c,
 			u->was = cell_head(x, c);
 		return;
 	}
-	if (cell_is_complete(x, c)) {
+	if (cell_is_complete(x, c) && !shared_delays_decision(x, c)) {
 		cell_decide(x, c);
 		u->was = was;
 		if (c->pending & bit)

@@ -182,6 +182,10 @@ void cells_send(struct cells *x);
  * flight has the column. This may correct v->first. */
 void shared_open(const struct cells *x, struct backfill_cell *c,
 		 const struct column_change *u, struct cell_value *v);
+/* Must a counter's decision wait until the sharing sides have echoed the value
+ * that they were sent? */
+bool shared_delays_decision(const struct cells *x,
+			    const struct backfill_cell *c);
 /* Sets the receivers of a value that shared_open() has left unsent. */
 void shared_address(const struct cells *x, struct backfill_cell *c);
 /* Call this first for each change. If it contradicts what its side was assumed

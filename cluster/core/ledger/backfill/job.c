@@ -227,9 +227,9 @@ struct change_row backfill_patch(const Synod__Definition__Table *t,
 
 /* -- the end --------------------------------------------------------------- */
 /*
- * Decides the cells that still wait because a reader lacks the row. Returns
- * false if they must be kept until their values have arrived, and the writes
- * that these have overwritten are restored.
+ * Decides the cells that still wait because a reader lacks the row, or because
+ * their decision was delayed. Returns false if they must be kept until their
+ * values have arrived, and the writes that these have overwritten are restored.
  */
 static bool sweep_row(struct ledger_turn *t, struct bytes key)
 {
@@ -240,7 +240,8 @@ static bool sweep_row(struct ledger_turn *t, struct bytes key)
 	CHECK(cells_load(&x, t, r, key));
 	for (size_t i = 0; i < x.n; i++) {
 		waiting |= x.list[i].waiting;
-		if (x.list[i].waiting)
+		if (x.list[i].waiting &&
+		    !shared_delays_decision(&x, &x.list[i]))
 			cell_decide(&x, &x.list[i]);
 		pending |= x.list[i].pending |
 			   cell_find_unrestored(&x, &x.list[i]);

@@ -83,6 +83,17 @@ void shared_open(const struct cells *x, struct backfill_cell *c,
 		share_value(x, c, u);
 }
 
+/* A cell tracks one pending value. If a decision took its place, a side could
+ * apply it unnoticed, and the difference would count as an increment. */
+bool shared_delays_decision(const struct cells *x,
+			    const struct backfill_cell *c)
+{
+	const struct cell_value *shared = cell_find(c, BACKFILL_SHARED);
+
+	return c->pending && has_counter(x, c) && shared &&
+	       shared->index == c->index;
+}
+
 /* The value follows the row's version, which may have to restore the row. */
 void shared_address(const struct cells *x, struct backfill_cell *c)
 {
