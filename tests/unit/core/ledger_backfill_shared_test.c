@@ -232,6 +232,22 @@ static void test_a_late_shared_value_is_no_decrement(void **state)
 	}
 }
 
+/* NORTH is read first, so WEST's increment decides the cell. EAST's older value
+ * cannot be told from a decrement. */
+static void test_a_contradicted_counter_is_journaled(void **state)
+{
+	join(false, POINTS, 5, 100);
+	assert_false(apply(NORTH, false));
+	read_all(NORTH);
+	update(WEST, 0, POINTS, 1);
+	capture_all(WEST);
+	update(EAST, 0, VISITS, 1);
+	settle();
+	expect(0, POINTS, 105);
+	assert_int_equal(count_journaled(0, POINTS, 6), 1);
+	end_model();
+}
+
 static unsigned draw(unsigned n)
 {
 	m.random = m.random * 6364136223846793005U + 1442695040888963407U;
@@ -390,6 +406,7 @@ int main(void)
 		cmocka_unit_test(test_each_label_is_kept_or_journaled),
 		cmocka_unit_test(test_a_late_shared_value_is_no_decrement),
 		cmocka_unit_test(test_each_withheld_increment_counts_once),
+		cmocka_unit_test(test_a_contradicted_counter_is_journaled),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

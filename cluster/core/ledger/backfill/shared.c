@@ -133,11 +133,14 @@ void shared_check(struct cells *x, struct backfill_cell *c,
 
 	if (!(c->assumed & bit))
 		return;
-	const struct value current = cell_current(x, c);
-
 	c->assumed &= ~bit;
-	if (!own || u->is_insert || !value_equal(&own->now, &current) ||
-	    value_equal(&u->now, &current))
+	if (!own || u->is_insert)
+		return;
+	/* A decision replaces other values, but includes a counter's. */
+	const struct value current =
+		has_counter(x, c) ? own->now : cell_current(x, c);
+
+	if (!value_equal(&own->now, &current) || value_equal(&u->now, &current))
 		return;
 	/* A before image can show that the change undoes no write. */
 	if (value_is_told(&u->was) &&
