@@ -1,6 +1,7 @@
 /* WEST and EAST share the columns and have no before images. NORTH joins them,
  * and must be read because it may have values of its own. */
 #include "backfill_model.h"
+#include "proto/level.h"
 #include "tests/unit/unit.h"
 
 /* The sharing sides have `shared` in row 0, and NORTH has `own`. */
@@ -248,6 +249,30 @@ static void test_a_contradicted_counter_is_journaled(void **state)
 	end_model();
 }
 
+/* WEST's increment is withheld before the feature version rises. Then one side
+ * increments with a before image, or updates another column without one. */
+static void test_an_upgrade_counts_an_increment_once(void **state)
+{
+	for (int i = 0; i < 4; i++) {
+		const bool is_counted = i / 2;
+
+		join(false, POINTS, 5, 100);
+		m.rig.level = LEVEL_DEPLOYS - 1;
+		update_and_deliver(WEST, VISITS, 1);
+		update_and_deliver(WEST, POINTS, 1);
+		m.rig.level = LEVEL_DEPLOYS;
+		m.has_before = is_counted;
+		update_and_deliver(i % 2 ? WEST : EAST,
+				   is_counted ? POINTS : VISITS, 2);
+		m.has_before = false;
+		update_and_deliver(WEST, VISITS, 1);
+		update_and_deliver(EAST, VISITS, 1);
+		settle();
+		expect(0, POINTS, is_counted ? 108 : 106);
+		end_model();
+	}
+}
+
 static unsigned draw(unsigned n)
 {
 	m.random = m.random * 6364136223846793005U + 1442695040888963407U;
@@ -407,6 +432,7 @@ int main(void)
 		cmocka_unit_test(test_a_late_shared_value_is_no_decrement),
 		cmocka_unit_test(test_each_withheld_increment_counts_once),
 		cmocka_unit_test(test_a_contradicted_counter_is_journaled),
+		cmocka_unit_test(test_an_upgrade_counts_an_increment_once),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

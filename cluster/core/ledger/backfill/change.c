@@ -226,6 +226,8 @@ static void take_undecided(struct cells *x, struct backfill_cell *c,
 {
 	const connection_set bit = catalog_bit(u->source_id);
 	struct cell_value *v = report_value(x, c, u);
+
+	shared_upgrade(x, c, u, v);
 	const struct value was = find_old_value(x, c, u, v);
 	const bool is_changed = !value_equal(&was, &u->now);
 	struct value sum = v->now;

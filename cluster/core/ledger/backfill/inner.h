@@ -192,6 +192,10 @@ void shared_address(const struct cells *x, struct backfill_cell *c);
  * to have, that value enters conflict resolution or the journal. */
 void shared_check(struct cells *x, struct backfill_cell *c,
 		  struct column_change *u);
+/* Call this before shared_find_old(). It assigns increments that were withheld
+ * below LEVEL_DEPLOYS to the sharing sides. */
+void shared_upgrade(const struct cells *x, struct backfill_cell *c,
+		    const struct column_change *u, const struct cell_value *v);
 /* The value before a change that has no before image. `v` stands for its side
  * in the undecided cell. */
 struct value shared_find_old(const struct cells *x,

@@ -160,6 +160,40 @@ void shared_check(struct cells *x, struct backfill_cell *c,
 	u->was = current;
 }
 
+static void track_counter(const struct cells *x, struct backfill_cell *c,
+			  connection_set sides, struct value value)
+{
+	c->counted |= c->waiting;
+	/* The pending value will overwrite an increment on its side. */
+	for (connection_set rest = sides & ~c->pending; rest;
+	     rest &= rest - 1) {
+		struct cell_value *own = cell_open(c, connection_first(rest));
+
+		c->counted |= catalog_bit(own->connection_id);
+		own->now = value;
+		own->index = x->t->w->index;
+	}
+}
+
+/* Only the sum of those increments was recorded. What the source's own value
+ * does not include must be from the other sides. */
+void shared_upgrade(const struct cells *x, struct backfill_cell *c,
+		    const struct column_change *u, const struct cell_value *v)
+{
+	struct value was = u->was, others = v->first;
+
+	if (x->t->w->level < LEVEL_DEPLOYS || c->counted || u->is_insert ||
+	    v->connection_id != BACKFILL_SHARED ||
+	    value_equal(&v->first, &v->now))
+		return;
+	if (!value_is_told(&was))
+		was = value_equal(&u->now, &v->first) ? v->first : v->now;
+	if (!backfill_add(&x->t->m->arena, &was, &v->now, &others))
+		return;
+	track_counter(x, c, catalog_bit(u->source_id), was);
+	track_counter(x, c, find_other_sharers(x, c, u->source_id), others);
+}
+
 struct value shared_find_old(const struct cells *x,
 			     const struct backfill_cell *c,
 			     const struct column_change *u,
@@ -176,15 +210,6 @@ struct value shared_find_old(const struct cells *x,
 void shared_count(const struct cells *x, struct backfill_cell *c,
 		  const struct column_change *u)
 {
-	if (x->t->w->level < LEVEL_DEPLOYS)
-		return;
-	c->counted |= c->waiting;
-	/* The pending value will overwrite the increment on its side. */
-	if (c->pending & catalog_bit(u->source_id))
-		return;
-	struct cell_value *own = cell_open(c, u->source_id);
-
-	c->counted |= catalog_bit(u->source_id);
-	own->now = u->now;
-	own->index = x->t->w->index;
+	if (x->t->w->level >= LEVEL_DEPLOYS)
+		track_counter(x, c, catalog_bit(u->source_id), u->now);
 }
