@@ -136,6 +136,23 @@ void delete_or_insert(uint32_t id, int key)
 				    .is_insert = r->is_there});
 }
 
+void change_key_of(uint32_t id, int from, int to)
+{
+	struct record *rows = m.sides[id].rows;
+
+	rows[to] = rows[from];
+	rows[to].values[ID] = to;
+	rows[from] = (struct record){0};
+	log_row(id, from, TXN_LOCAL,
+		(struct change_row){.op = CHANGE_DELETE,
+				    .is_key_changed = true});
+	m.sides[id].n_written--; /* both halves are in one batch */
+	log_row(id, to, TXN_LOCAL,
+		(struct change_row){.op = CHANGE_PUT,
+				    .is_insert = true,
+				    .is_key_changed = true});
+}
+
 bool capture(uint32_t id)
 {
 	struct database *db = &m.sides[id];
@@ -189,6 +206,21 @@ static void write_change(struct database *db, const struct change *c)
 		if (value_is_told(&values[i]) && (i < LABEL || db->is_declared))
 			r->values[i] = values[i].i64;
 	}
+}
+
+/* Both halves of a key change move the row, which keeps its absent values. */
+static void move_row(struct database *db, const struct change *gone,
+		     const struct change *next)
+{
+	struct value from, to;
+
+	if (gone->op != CHANGE_DELETE || !gone->is_key_changed ||
+	    next->op != CHANGE_PUT)
+		return;
+	assert_int_equal(change_key_values(gone->key, &from, 1), 1);
+	assert_int_equal(change_key_values(next->key, &to, 1), 1);
+	if (db->rows[from.i64].is_there)
+		db->rows[to.i64] = db->rows[from.i64];
 }
 
 static void reject(uint32_t id, const struct delivery *d)
@@ -292,6 +324,8 @@ bool apply(uint32_t id, bool skips)
 			continue;
 		}
 		report_row(id, &list[i], i);
+		if (i + 1 < n)
+			move_row(db, &list[i].change, &list[i + 1].change);
 		write_change(db, &list[i].change);
 	}
 	return true;
@@ -392,11 +426,9 @@ void read_next(uint32_t id)
 	struct database *db = &m.sides[id];
 	struct column_backfill b;
 
-	if (!backfill_find(&m.rig.kv, 1, &m.rig.declare.arena, &b)) {
-		look_up_single_rows(id);
-		return;
-	}
-	if (!backfill_reader_of(&b, id) || db->applied < b.id)
+	look_up_single_rows(id);
+	if (!backfill_find(&m.rig.kv, 1, &m.rig.declare.arena, &b) ||
+	    !backfill_reader_of(&b, id) || db->applied < b.id)
 		return;
 	if (db->backfill_id != b.id)
 		db->n_read = 0;

@@ -45,6 +45,7 @@ void log_row(uint32_t id, int key, enum txn_kind kind, struct change_row row);
 /* Sets the label, or adds to a counter. */
 void update(uint32_t id, int key, int field, int64_t n);
 void delete_or_insert(uint32_t id, int key);
+void change_key_of(uint32_t id, int from, int to);
 bool capture(uint32_t id);
 void capture_all(uint32_t id);
 /* Capture resumes after a gap. A test makes the hidden writes in `rows`. */

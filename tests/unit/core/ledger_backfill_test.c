@@ -131,23 +131,6 @@ static void test_a_row_that_the_reader_lacks_is_filled(void **state)
 	end_model();
 }
 
-static void change_key_of(uint32_t id, int from, int to)
-{
-	struct record *rows = m.sides[id].rows;
-
-	rows[to] = rows[from];
-	rows[to].values[ID] = to;
-	rows[from] = (struct record){0};
-	log_row(id, from, TXN_LOCAL,
-		(struct change_row){.op = CHANGE_DELETE,
-				    .is_key_changed = true});
-	m.sides[id].n_written--; /* both halves are in one batch */
-	log_row(id, to, TXN_LOCAL,
-		(struct change_row){.op = CHANGE_PUT,
-				    .is_insert = true,
-				    .is_key_changed = true});
-}
-
 static void test_a_cleared_value_stays_through_a_key_change(void **state)
 {
 	begin_model(true);
