@@ -273,6 +273,65 @@ static void test_an_upgrade_counts_an_increment_once(void **state)
 	}
 }
 
+/* Row 0 is to get the key 1, which is free on all sides. */
+static void join_before_key_change(int field)
+{
+	join(false, field, 5, 100);
+	m.rig.pair->policy = new_policy(
+		&m.rig, SYNOD__DEFINITION__POLICY__RULE__LAST_WRITE_WINS);
+	m.rig.pair->policy->key_vs_update =
+		SYNOD__DEFINITION__POLICY__DELETE_RULE__DELETE_WINS;
+	revise();
+	for (uint32_t id = 1; id <= N_SIDES; id++) {
+		m.sides[id].rows[1] = (struct record){0};
+		assert_false(apply(id, false));
+	}
+}
+
+/* Any side moves the row. NORTH may have been read, and a shared value may be
+ * on its way to EAST. */
+static void test_a_key_change_keeps_each_sides_value(void **state)
+{
+	for (int i = 0; i < 8 * N_SIDES; i++) {
+		const int field = LABEL + i % 2;
+
+		join_before_key_change(field);
+		if (i / 2 % 2) {
+			update(WEST, 0, VISITS, 1);
+			capture_all(WEST);
+		}
+		if (i / 4 % 2) {
+			read_next(NORTH);
+			capture_all(NORTH);
+		}
+		change_key_of(1 + (uint32_t)i / 8, 0, 1);
+		capture_all(1 + (uint32_t)i / 8);
+		settle();
+		expect(1, field, field == LABEL ? 5 : 105);
+		if (field == LABEL)
+			assert_true(count_journaled(0, LABEL, 100) ||
+				    count_journaled(1, LABEL, 100));
+		end_model();
+	}
+}
+
+/* EAST moves the row before WEST's value arrives, which then misses it. */
+static void test_a_key_change_keeps_withheld_increments(void **state)
+{
+	join_before_key_change(POINTS);
+	update(WEST, 0, VISITS, 1);
+	update(WEST, 0, POINTS, 1);
+	capture_all(WEST);
+	update(EAST, 0, POINTS, 2);
+	change_key_of(EAST, 0, 1);
+	capture_all(EAST);
+	deliver_all();
+	update(EAST, 1, VISITS, 1);
+	settle();
+	expect(1, POINTS, 108);
+	end_model();
+}
+
 static unsigned draw(unsigned n)
 {
 	m.random = m.random * 6364136223846793005U + 1442695040888963407U;
@@ -433,6 +492,8 @@ int main(void)
 		cmocka_unit_test(test_each_withheld_increment_counts_once),
 		cmocka_unit_test(test_a_contradicted_counter_is_journaled),
 		cmocka_unit_test(test_an_upgrade_counts_an_increment_once),
+		cmocka_unit_test(test_a_key_change_keeps_each_sides_value),
+		cmocka_unit_test(test_a_key_change_keeps_withheld_increments),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -386,6 +386,8 @@ void backfill_prepare(struct ledger_turn *t, struct ledger_row *r,
 	struct value *before = arena_zero(
 		&t->m->arena, t->table->table->n_fields + c->told->n_values,
 		sizeof *before);
+	const bool is_insert =
+		arbitration_is_insert(t, c) || c->told->is_key_changed;
 
 	CHECK(!c->told->has_before || !change_before(c->told, before));
 	for (uint32_t i = 0; c->told->has_before && i < c->told->n_values; i++)
@@ -393,9 +395,9 @@ void backfill_prepare(struct ledger_turn *t, struct ledger_row *r,
 			before[i] = values[i];
 	for (size_t i = 0; i < x.n; i++) {
 		struct backfill_cell *cell = &x.list[i];
-		struct column_change u = {
-			c->maker, values[cell->field], before[cell->field],
-			arbitration_is_insert(t, c) || c->told->is_key_changed};
+		struct column_change u = {c->maker, values[cell->field],
+					  before[cell->field],
+					  is_insert && !cell->is_moved};
 
 		if (!value_is_told(&u.now) ||
 		    !(absent_sides_with(t->table->table, cell->field) &
@@ -407,6 +409,13 @@ void backfill_prepare(struct ledger_turn *t, struct ledger_row *r,
 			take_column(&x, cell, &u);
 		else if (c->origin == ORIGIN_HEAL)
 			take_resynchronized(&x, cell, &u);
+		/* The other sides get a decided value with the row. A separate
+		 * delivery would come between the halves of the key change. */
+		if (cell->is_moved && !cell->waiting) {
+			cell->receivers &= catalog_bit(c->maker);
+			cell->pending &= catalog_bit(c->maker);
+			cell->assumed &= catalog_bit(c->maker);
+		}
 		values[cell->field] = u.now;
 		before[cell->field] = u.was;
 	}

@@ -2,6 +2,8 @@
  * follows a key change, and is not inherited by a new row with the same key. */
 #include "cluster/core/ledger/backfill/reread.h"
 
+#include <stdlib.h>
+
 #include "cluster/core/ledger/row/absent.h"
 #include "proto/level.h"
 
@@ -67,6 +69,77 @@ static void move_undecided(struct cells *x, struct backfill_cell *c,
 	reread_request(x->t->w, x->t->table->table->id, x->key, 0);
 }
 
+/* Could the source's value replace one that the old cell has yet to consider?
+ */
+static bool is_contested(const struct cells *x, const struct arrival *a)
+{
+	const struct backfill_cell *old = a->old;
+
+	if (old->waiting & catalog_bit(a->source_id))
+		return !is_outdated(x, a);
+	for (connection_set rest = old->waiting & x->t->table->sources; rest;
+	     rest &= rest - 1) {
+		const uint32_t id = connection_first(rest);
+		const struct cell_value *v = cell_find(old, id);
+
+		if (!v)
+			return true;
+		const struct value initial =
+			cell_initial(x, old->field, id, &v->now);
+
+		if (backfill_is_own_value(&v->now, &initial))
+			return true;
+	}
+	return cell_find(old, BACKFILL_SHARED) != NULL;
+}
+
+/* Has a concurrent update kept the row under its old key? The other sides then
+ * insert the new row, and have no value to move. */
+static bool is_left_behind(const struct ledger_turn *t, struct bytes key)
+{
+	struct ledger_row *r = mem_alloc(sizeof *r);
+	struct row_key name;
+
+	row_key_of(&name, t->table->table->id, key);
+	row_init(r);
+	row_load(r, t->w->kv, &name);
+	const bool is_there = r->is_known && !image_is_delete(r->image);
+
+	row_free(r);
+	free(r);
+	return is_there;
+}
+
+/*
+ * Moves an undecided cell, so that the change can be taken as an update of it.
+ * Returns false if an insert loses nothing, or if the column is in flight under
+ * the old key or to the source under the new one.
+ */
+static bool move_contested(struct cells *x, struct backfill_cell *c,
+			   const struct arrival *a, struct bytes old_key)
+{
+	const connection_set bit = catalog_bit(a->source_id);
+
+	if (x->t->w->level < LEVEL_DEPLOYS || !a->old || !a->old->waiting ||
+	    !value_is_told(&a->now) || value_is_told(&a->known) ||
+	    (c->pending & bit) || !is_contested(x, a) ||
+	    is_left_behind(x->t, old_key))
+		return false;
+	*c = *a->old;
+	c->index = x->t->w->index;
+	c->is_uncertain = c->is_moved = true;
+	/* Only the source has moved the row before a pending value arrives. */
+	c->receivers = c->pending &= bit;
+	c->assumed &= bit;
+	struct cell_value *shared = cell_find(c, BACKFILL_SHARED);
+
+	/* shared_delays_decision() applies to the value that is sent again. */
+	if (shared)
+		shared->index = c->index;
+	reread_request(x->t->w, x->t->table->table->id, x->key, 0);
+	return true;
+}
+
 static void take_arrival(struct cells *x, struct backfill_cell *c,
 			 struct arrival *a)
 {
@@ -122,6 +195,8 @@ struct value *identity_take_key(struct cells *x,
 		struct arrival a = {claim->maker, old.n ? &old.list[i] : NULL,
 				    values[field], known[field]};
 
+		if (is_free && move_contested(x, &x->list[i], &a, old.key))
+			continue;
 		if (value_is_told(&a.now) && !(a.old && is_outdated(x, &a)))
 			continue;
 		/* Otherwise the claim may lose to the row that has the key. */

@@ -52,6 +52,9 @@ struct backfill_cell {
 	/* The current change writes this value, which decides the cell. */
 	struct value written;
 	connection_set receivers; /* not stored: until cells_send */
+	/* Not stored: the current change has brought the cell from the row's
+	 * previous key, and counts as an update of it. */
+	bool is_moved;
 };
 
 struct cells {
