@@ -249,6 +249,32 @@ static void test_a_contradicted_counter_is_journaled(void **state)
 	end_model();
 }
 
+/* All sides update the row concurrently, before or after the sum arrives. */
+static void test_a_kept_base_does_not_repeat_the_sum(void **state)
+{
+	for (int i = 0; i < 8; i++) {
+		const int field = i % 2 ? POINTS : VISITS;
+
+		join(true, POINTS, 5, 100);
+		assert_false(apply(NORTH, false));
+		update(WEST, 0, POINTS, 3);
+		capture_all(WEST);
+		read_all(NORTH);
+		for (int round = 0; round < 2; round++) {
+			for (uint32_t id = 1; id <= N_SIDES; id++) {
+				if (i & (2 << round))
+					(void)apply(id, false);
+				update(id, 0, field, 1);
+				capture_all(id);
+			}
+		}
+		settle();
+		expect(0, POINTS, field == POINTS ? 114 : 108);
+		expect(0, VISITS, field == POINTS ? 0 : 6);
+		end_model();
+	}
+}
+
 /* WEST's increment is withheld before the feature version rises. Then one side
  * increments with a before image, or updates another column without one. */
 static void test_an_upgrade_counts_an_increment_once(void **state)
@@ -449,8 +475,8 @@ static int64_t count_at_random(bool is_reading)
 
 static void test_each_withheld_increment_counts_once(void **state)
 {
-	for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-		join(false, POINTS, 5, 100);
+	for (uint64_t seed = 1; seed <= 2 * (uint64_t)SEEDS; seed++) {
+		join(seed > SEEDS, POINTS, 5, 100);
 		m.random = seed;
 		update(WEST, 0, VISITS, 1);
 		capture_all(WEST);
@@ -466,6 +492,59 @@ static void test_each_withheld_increment_counts_once(void **state)
 				 (int)m.sides[WEST].rows[0].values[POINTS],
 				 (int)sum);
 		expect(0, POINTS, sum);
+		end_model();
+	}
+}
+
+/* All sides increment both counters throughout the backfill. They catch up
+ * after every few updates, because a row remembers only eight earlier versions.
+ */
+static void count_on_all_sides(int64_t *sums)
+{
+	enum { UPDATES_IN_FLIGHT = 5 };
+	int n_updates = 1;
+
+	for (unsigned steps = draw(STEPS_MAX); steps > 0; steps--) {
+		const uint32_t id = 1 + draw(N_SIDES);
+		const unsigned step = draw(20);
+
+		if (step < 3) {
+			const int field = step ? POINTS : VISITS;
+
+			if (n_updates++ % UPDATES_IN_FLIGHT == 0)
+				deliver_all();
+			update(id, 0, field, 1);
+			sums[field]++;
+		} else if (step < 11) {
+			capture(id);
+		} else if (step < 18) {
+			apply(id, !draw(5));
+		} else {
+			read_next(id);
+		}
+	}
+}
+
+static void test_a_kept_base_counts_each_increment_once(void **state)
+{
+	for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+		int64_t sums[N_FIELDS] = {[VISITS] = 1, [POINTS] = 105};
+
+		join(true, POINTS, 5, 100);
+		m.random = seed;
+		update(WEST, 0, VISITS, 1);
+		capture_all(WEST);
+		count_on_all_sides(sums);
+		settle();
+		const int64_t *found = m.sides[WEST].rows[0].values;
+
+		if (found[POINTS] != sums[POINTS] ||
+		    found[VISITS] != sums[VISITS])
+			fail_msg("seed %d is off by %d points and %d visits",
+				 (int)seed, (int)(found[POINTS] - sums[POINTS]),
+				 (int)(found[VISITS] - sums[VISITS]));
+		expect(0, POINTS, sums[POINTS]);
+		expect(0, VISITS, sums[VISITS]);
 		end_model();
 	}
 }
@@ -491,6 +570,8 @@ int main(void)
 		cmocka_unit_test(test_a_late_shared_value_is_no_decrement),
 		cmocka_unit_test(test_each_withheld_increment_counts_once),
 		cmocka_unit_test(test_a_contradicted_counter_is_journaled),
+		cmocka_unit_test(test_a_kept_base_does_not_repeat_the_sum),
+		cmocka_unit_test(test_a_kept_base_counts_each_increment_once),
 		cmocka_unit_test(test_an_upgrade_counts_an_increment_once),
 		cmocka_unit_test(test_a_key_change_keeps_each_sides_value),
 		cmocka_unit_test(test_a_key_change_keeps_withheld_increments),

@@ -282,6 +282,17 @@ static void journal_unseen(const struct cells *x, const struct backfill_cell *c,
 		     cell_find_writer(x, c), current);
 }
 
+/* Will conflict resolution find the increment without help from the cell? */
+static bool has_kept_counter(const struct cells *x,
+			     const struct backfill_cell *c, uint32_t source_id)
+{
+	if (!shared_counts_from_base(x, c, catalog_bit(source_id)))
+		return false;
+	const struct value base = cell_base(x, c, source_id);
+
+	return value_is_told(&base);
+}
+
 static void take_column(struct cells *x, struct backfill_cell *c,
 			struct column_change *u)
 {
@@ -304,7 +315,8 @@ static void take_column(struct cells *x, struct backfill_cell *c,
 	/* The backfill hides the side's own write until that is restored. */
 	else if ((c->overwritten & bit) && !value_is_told(&u->was) &&
 		 !u->is_insert && row_last(x->r, u->source_id) &&
-		 value_equal(&u->now, &c->value))
+		 value_equal(&u->now, &c->value) &&
+		 !has_kept_counter(x, c, u->source_id))
 		u->now = cell_current(x, c);
 	if (c->waiting)
 		take_undecided(x, c, u);
@@ -416,6 +428,9 @@ void backfill_prepare(struct ledger_turn *t, struct ledger_row *r,
 			cell->pending &= catalog_bit(c->maker);
 			cell->assumed &= catalog_bit(c->maker);
 		}
+		/* The base takes the place of a restated before image. */
+		if (!c->told->has_before && !c->is_read)
+			(void)shared_set_base(&x, cell, c->maker, u.was);
 		values[cell->field] = u.now;
 		before[cell->field] = u.was;
 	}
@@ -482,6 +497,9 @@ void backfill_finish(struct ledger_turn *t, uint32_t source_id,
 	cells_send(&x);
 	cells_save(&x);
 	cells_note_sent(&x);
+	if (shared_restore_base(&x, source_id, is_overwritten) &&
+	    (!is_overwritten || image_is_delete(r->image)))
+		turn_save(t, r);
 	if (!is_overwritten || !r->is_known || image_is_delete(r->image))
 		return;
 	/* The backfill leaves the side with another value than the winner's. */

@@ -213,3 +213,75 @@ void shared_count(const struct cells *x, struct backfill_cell *c,
 	if (x->t->w->level >= LEVEL_DEPLOYS)
 		track_counter(x, c, catalog_bit(u->source_id), u->now);
 }
+
+/* -- kept bases ------------------------------------------------------------ */
+bool shared_counts_from_base(const struct cells *x,
+			     const struct backfill_cell *c,
+			     connection_set sides)
+{
+	return x->t->w->level >= LEVEL_DEPLOYS &&
+	       x->t->table->sync->keeps_base && (sides & x->t->table->silent) &&
+	       has_counter(x, c) && !c->waiting && value_is_told(&c->value);
+}
+
+void shared_update_bases(struct cells *x, const struct backfill_cell *c)
+{
+	struct ledger_row *r = x->r;
+
+	if (!r->is_known || !shared_counts_from_base(x, c, c->pending))
+		return;
+	for (struct row_old *old = r->olds; old < r->olds + r->n_olds; old++)
+		if ((old->index < ROW_BASE || old->index == ROW_OWN) &&
+		    image_is_row(old->image))
+			old->image = cell_overlay(x, c, old->image);
+	x->is_head_changed = true;
+}
+
+bool shared_set_base(const struct cells *x, const struct backfill_cell *c,
+		     uint32_t side_id, struct value value)
+{
+	const connection_set bit = catalog_bit(side_id);
+	const struct backfill_cell with = {.field = c->field, .value = value};
+	struct ledger_row *r = x->r;
+
+	if (!r->is_known || !value_is_told(&value) ||
+	    !shared_counts_from_base(x, c, c->pending & bit))
+		return false;
+	for (const struct row_old *old = r->olds; old < r->olds + r->n_olds;
+	     old++) {
+		if (!(old->mask & bit) || !image_is_row(old->image) ||
+		    (old->index >= ROW_BASE && old->index != ROW_OWN))
+			continue;
+		if (value_equal(&absent_values(x->t, old->image)[c->field],
+				&value))
+			return false;
+		row_remember(r, &(struct row_old){
+					ROW_OWN, bit,
+					cell_overlay(x, &with, old->image)});
+		return true;
+	}
+	return false;
+}
+
+bool shared_restore_base(const struct cells *x, uint32_t side_id,
+			 bool is_overwritten)
+{
+	const connection_set bit = catalog_bit(side_id);
+	struct ledger_row *r = x->r;
+	bool is_changed = false;
+
+	for (const struct backfill_cell *c = x->list; c < x->list + x->n; c++) {
+		if (!r->is_known ||
+		    !shared_counts_from_base(x, c, c->pending & bit))
+			continue;
+		/* The side is about to lose the winner, which was its base. */
+		if (is_overwritten && (r->has & bit) &&
+		    image_is_row(r->image)) {
+			row_remember(r,
+				     &(struct row_old){ROW_OWN, bit, r->image});
+			is_overwritten = false;
+		}
+		is_changed |= shared_set_base(x, c, side_id, c->value);
+	}
+	return is_changed;
+}
