@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/rng.h"
+#include "cluster/core/alerts/loss.h"
 #include "ledger_rig.h"
 #include "proto/definition_types.h"
 #include "proto/omitted.h"
@@ -16,6 +17,7 @@
 #include "tests/unit/values.h"
 
 enum { SIDES = 3, RUNS_PER_RIG = 400, STEPS = 10, EVENTS = 128, WRITES = 256 };
+enum { BUSY_STEPS = 100 };
 enum { KEY, LAST_A, LAST_B, SUM, MOST, FIELDS }; /* of a row */
 
 struct row {
@@ -54,6 +56,7 @@ struct model {
 	bool is_based;              /* ... but the sync keeps bases */
 	bool has_pauses, is_paused; /* of the table */
 	bool has_omitted;           /* targets leave the row as it is */
+	bool is_busy;               /* sides lag by many versions */
 	bool has_deletes;           /* and then only the last writes count */
 };
 
@@ -269,6 +272,11 @@ static int64_t winner_of(const struct model *m, int64_t one)
 	return best;
 }
 
+static bool has_notice(struct model *m)
+{
+	return loss_index(&m->rig.kv, catalog_table(m->rig.catalog, 1), 0) != 0;
+}
+
 static void check(struct model *m)
 {
 	const struct row *row = &m->sides[1].row;
@@ -289,6 +297,7 @@ static void check(struct model *m)
 	if (m->deleted_us || (m->is_silent && !m->is_based))
 		return;
 	assert_int_equal(row->values[SUM], m->sum);
+	assert_false(has_notice(m));
 	assert_int_equal(row->values[LAST_A],
 			 winner_of(m, row->values[LAST_A]));
 	assert_int_equal(row->values[LAST_B],
@@ -343,7 +352,7 @@ static void begin_row(struct model *m, int64_t key)
 static void run(struct model *m, int64_t key)
 {
 	begin_row(m, key);
-	for (int i = 0; i < STEPS; i++) {
+	for (int i = 0; i < (m->is_busy ? BUSY_STEPS : STEPS); i++) {
 		unsigned id = 1 + (unsigned)draw(m, SIDES);
 		uint64_t what = draw(m, 10);
 		if (m->has_pauses && draw(m, 5) == 0)
@@ -359,6 +368,15 @@ static void run(struct model *m, int64_t key)
 	check(m);
 }
 
+static void start_model(struct model *m)
+{
+	rig_init(&m->rig, SIDES);
+	declare_rules(m);
+	rig_start(&m->rig);
+	for (unsigned id = 1; id <= SIDES; id++)
+		m->sides[id].applied = m->rig.index;
+}
+
 static void run_many(uint64_t seed, uint64_t n, const struct model *of)
 {
 	static struct model m;
@@ -366,11 +384,7 @@ static void run_many(uint64_t seed, uint64_t n, const struct model *of)
 	for (uint64_t i = 0; i < n; i += RUNS_PER_RIG) {
 		m = *of;
 		rng_init(&m.rng, seed + i);
-		rig_init(&m.rig, SIDES);
-		declare_rules(&m);
-		rig_start(&m.rig);
-		for (unsigned id = 1; id <= SIDES; id++)
-			m.sides[id].applied = m.rig.index;
+		start_model(&m);
 		for (int64_t k = 0; k < RUNS_PER_RIG; k++)
 			run(&m, k);
 		rig_free(&m.rig);
@@ -433,6 +447,86 @@ static void test_deletes_win_over_what_was_before(void **state)
 		 &(struct model){.has_deletes = true, .has_omitted = true});
 }
 
+static void test_busy_rows_keep_their_bases(void **state)
+{
+	struct model of = {
+		.is_silent = true, .is_based = true, .is_busy = true};
+
+	run_many(12000000000, n_runs() / 50, &of);
+	of.has_omitted = true;
+	run_many(13000000000, n_runs() / 50, &of);
+	of.has_pauses = true;
+	run_many(14000000000, n_runs() / 50, &of);
+}
+
+static void add_and_capture(struct model *m, unsigned id, int64_t amount)
+{
+	struct side *s = &m->sides[id];
+
+	capture(m, id, EVENTS);
+	s->row.values[SUM] += amount;
+	m->sum += amount;
+	s->events[0] = (struct event){.stamp_us = ++m->clock_us, .now = s->row};
+	s->n_events = 1;
+	s->n_captured = 0;
+	capture(m, id, 1);
+}
+
+struct lag {
+	unsigned n_versions, n_applied;
+	int64_t amount;
+};
+
+/* Side 1 increments the counter many times. Side 2 applies some of those
+ * versions, and then adds its own amount. */
+static struct model *add_while_lagging(struct lag lag)
+{
+	static struct model m;
+
+	m = (struct model){.is_silent = true, .is_based = true};
+	start_model(&m);
+	begin_row(&m, 1);
+	for (unsigned i = 0; i < lag.n_versions; i++)
+		add_and_capture(&m, 1, 1);
+	apply(&m, 2, lag.n_applied);
+	assert_int_equal(m.sides[2].row.values[SUM], lag.n_applied);
+	add_and_capture(&m, 2, lag.amount);
+	settle(&m);
+	return &m;
+}
+
+static void test_a_side_far_behind_loses_no_increment(void **state)
+{
+	static const struct lag lags[] = {
+		{20, 3, 1}, {20, 3, 17}, {1000, 1, 5}, {1100, 1000, 5}};
+
+	for (size_t i = 0; i < sizeof lags / sizeof *lags; i++) {
+		struct model *m = add_while_lagging(lags[i]);
+
+		check(m);
+		rig_free(&m->rig);
+	}
+}
+
+/* The second amount makes the two rows equal. */
+static void test_an_unknown_base_is_reported_and_journaled(void **state)
+{
+	static const struct lag lags[] = {{1100, 1050, 1}, {1100, 1050, 50}};
+
+	for (size_t i = 0; i < sizeof lags / sizeof *lags; i++) {
+		struct model *m = add_while_lagging(lags[i]);
+		struct ledger_figures figures;
+
+		ledger_figures(&m->rig.kv, &figures);
+		assert_int_equal(figures.n_conflicts, 1);
+		assert_true(has_notice(m));
+		for (unsigned id = 1; id <= SIDES; id++)
+			assert_int_equal(m->sides[id].row.values[SUM],
+					 lags[i].n_applied + lags[i].amount);
+		rig_free(&m->rig);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -442,6 +536,10 @@ int main(void)
 		cmocka_unit_test(test_merges_wait_for_a_paused_table),
 		cmocka_unit_test(test_merges_reach_rows_that_were_omitted),
 		cmocka_unit_test(test_deletes_win_over_what_was_before),
+		cmocka_unit_test(test_busy_rows_keep_their_bases),
+		cmocka_unit_test(test_a_side_far_behind_loses_no_increment),
+		cmocka_unit_test(
+			test_an_unknown_base_is_reported_and_journaled),
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));

@@ -234,6 +234,7 @@ void shared_update_bases(struct cells *x, const struct backfill_cell *c)
 		if ((old->index < ROW_BASE || old->index == ROW_OWN) &&
 		    image_is_row(old->image))
 			old->image = cell_overlay(x, c, old->image);
+	r->archive = (struct bytes){0};
 	x->is_head_changed = true;
 }
 

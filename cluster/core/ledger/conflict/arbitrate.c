@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cluster/core/alerts/loss.h"
 #include "cluster/core/definitions/definition.h"
 #include "cluster/core/ledger/backfill/inner.h"
 #include "cluster/core/ledger/conflict/merge.h"
@@ -21,12 +22,20 @@
 #include "cluster/core/ledger/row/image.h"
 #include "cluster/core/ledger/row_filter/part.h"
 #include "proto/change_view.h"
+#include "proto/counter.h"
 #include "proto/level.h"
 #include "proto/value_scan.h"
 
 static bool is_merging(const struct ledger_turn *t)
 {
 	return t->table->is_two_way && !policy_of(t->table)->is_whole;
+}
+
+/* Are some of the table's updates merged against the rows of `base: keep`? */
+static bool merges_by_kept_base(const struct ledger_turn *t)
+{
+	return t->w->level >= LEVEL_DEPLOYS && t->table->sync->keeps_base &&
+	       t->table->silent && is_merging(t);
 }
 
 /* -- what a claim was made from -------------------------------------------- */
@@ -219,6 +228,7 @@ static void remember_head(const struct ledger_turn *t, struct ledger_row *r,
 		r->index, r->has & (t->table->silent | tracked) & ~successor,
 		r->image};
 
+	r->has_archive |= r->is_known && merges_by_kept_base(t);
 	if (r->is_known && tracked)
 		row_remember_exactly(r, &old);
 	else if (r->is_known && is_merging(t) && t->table->silent &&
@@ -429,6 +439,35 @@ static struct descent descent_of(struct ledger_turn *t,
 	return d;
 }
 
+/* Returns true if the candidate is an update whose increments cannot be
+ * computed, because it is unknown which version its origin had. */
+static bool lacks_counter_base(const struct ledger_turn *t,
+			       const struct ledger_row *r,
+			       const struct ledger_claim *c)
+{
+	if (!merges_by_kept_base(t) || !c->told || c->told->has_before ||
+	    (r->has & maker_bit(c->maker)) || r->is_read ||
+	    image_is_delete(r->image) || image_is_delete(c->image) ||
+	    arbitration_is_insert(t, c))
+		return false;
+	for (size_t i = 0; i < r->n_olds; i++)
+		if ((r->olds[i].mask & maker_bit(c->maker)) &&
+		    image_is_whole(r->olds[i].image))
+			return false;
+	return counter_is_in(t->table->table);
+}
+
+static void report_unknown_base(const struct ledger_turn *t)
+{
+	const struct loss loss = {.table_id = t->table->table->id,
+				  .time_us = t->time_us};
+
+	(void)loss_raise(
+		t->w, &loss,
+		"a counter may lack increments, because a side updated a row in a version "
+		"that was no longer known; the conflict journal has both rows");
+}
+
 /* Lets the delete win if an operator removed the row to resolve a unique
  * conflict before the candidate was captured. Returns true in that case. */
 static bool is_dismissed(struct ledger_turn *t, const struct ledger_row *r,
@@ -561,6 +600,8 @@ void arbitration_head(struct ledger_turn *t, struct ledger_row *r,
 	struct merge_outcome out;
 	struct vvec vector;
 
+	if (lacks_counter_base(t, r, c))
+		report_unknown_base(t);
 	if (!is_dismissed(t, r, c, &out) &&
 	    !replaces_old_row(t, r, c, &d, &out))
 		decide_fight(t, r, c, &d, &out);
@@ -597,6 +638,8 @@ bool arbitration_is_sum(struct ledger_turn *t, const struct ledger_row *r,
 	const Synod__Definition__Table *table = t->table->table;
 	bool has_sums = false, has_scripts = false;
 
+	if (lacks_counter_base(t, r, c))
+		return true;
 	for (size_t i = 0; i < table->n_fields; i++) {
 		const Synod__Definition__Policy *p = table->fields[i]->policy;
 		has_sums |=

@@ -86,7 +86,7 @@ static uint64_t find_oldest_version(struct ledger_row *r, const struct swept *s)
 
 	memcpy(key.data, s->name.data, key.len);
 	row_found(r, &key, s->value);
-	uint64_t oldest = r->index;
+	uint64_t oldest = r->archive.len ? 0 : r->index;
 
 	for (size_t i = 0; i < r->n_olds; i++)
 		if (r->olds[i].index < oldest || r->olds[i].index >= ROW_BASE)

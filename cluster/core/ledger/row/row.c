@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "cluster/core/control/key.h"
 #include "cluster/core/definitions/catalog.h"
+#include "cluster/core/ledger/row/archive.h"
 #include "cluster/core/ledger/row/image.h"
 #include "cluster/core/ledger/row/row_life.h"
 #include "proto/value_scan.h"
@@ -15,9 +16,11 @@ enum {
 	ORIGIN_MASK = 3,
 	FLAG_INSERT = 8,
 	FLAG_KEY_CHANGED = 16,
-	FLAG_UNCAPTURED = 32
+	FLAG_UNCAPTURED = 32,
+	FLAG_ARCHIVE = 64
 };
 enum { STEP_DOUBLE = 1, STEP_DELETE = 2 };
+enum { ARENA_BLOCK_BYTES = 4096 };
 
 uint32_t row_step_from(const struct row_side *s, uint64_t index)
 {
@@ -80,7 +83,44 @@ static size_t least_wanted(const struct ledger_row *r)
 	return 0;
 }
 
-void row_remember(struct ledger_row *r, const struct row_old *old)
+static uint64_t first_pending(const struct ledger_row *r)
+{
+	uint64_t first = UINT64_MAX;
+
+	for (size_t i = 0; i < r->n_sides; i++)
+		if (r->sides[i].list[0].index < first)
+			first = r->sides[i].list[0].index;
+	return first;
+}
+
+/* Is a delivery pending from before the versions that the row itself lists? */
+static bool is_archive_needed(const struct ledger_row *r)
+{
+	for (size_t i = 0; i < r->n_olds; i++)
+		if (r->olds[i].index <= first_pending(r))
+			return false;
+	return r->index > first_pending(r);
+}
+
+/* Makes row_recall() pass over the first n versions, or find them in the
+ * archive. The sides that have them keep them. */
+static void retire_olds(struct ledger_row *r, size_t n)
+{
+	for (struct row_old *old = r->olds; old < r->olds + n; old++) {
+		if (old->index >= ROW_BASE)
+			continue;
+		if (r->has_archive)
+			r->archive =
+				archive_add(r->archive,
+					    &(struct archived_version){
+						    old->index, old->image},
+					    first_pending(r), &r->arena);
+		old->index = ROW_OWN;
+	}
+}
+
+static void add_old(struct ledger_row *r, const struct row_old *old,
+		    bool is_exact)
 {
 	for (size_t i = 0; i < r->n_olds; i++)
 		r->olds[i].mask &= ~old->mask;
@@ -88,25 +128,30 @@ void row_remember(struct ledger_row *r, const struct row_old *old)
 		return;
 	if (r->n_olds == ROW_OLDS)
 		drop_olds(r);
-	if (r->n_olds == ROW_OLDS)
-		drop_old(r, least_wanted(r));
+	if (r->n_olds == ROW_OLDS) {
+		const size_t lost = least_wanted(r);
+
+		if (is_exact)
+			retire_olds(r, lost + 1);
+		drop_old(r, lost);
+	}
 	r->olds[r->n_olds++] = *old;
+}
+
+void row_remember(struct ledger_row *r, const struct row_old *old)
+{
+	add_old(r, old, r->has_archive);
 }
 
 void row_remember_exactly(struct ledger_row *r, const struct row_old *old)
 {
-	row_remember(r, &(struct row_old){.mask = old->mask});
-	if (old->image.len && r->n_olds == ROW_OLDS)
-		drop_olds(r);
-	if (old->image.len && r->n_olds == ROW_OLDS) {
-		const size_t lost = least_wanted(r);
+	add_old(r, old, true);
+}
 
-		for (size_t i = 0; i < lost; i++)
-			if (r->olds[i].index < ROW_BASE)
-				r->olds[i].index = ROW_OWN;
-		drop_old(r, lost);
-	}
-	row_remember(r, old);
+void row_forget_olds(struct ledger_row *r)
+{
+	r->n_olds = 0;
+	r->archive = (struct bytes){0};
 }
 
 void row_recall(struct ledger_row *r, connection_set bit, uint64_t index)
@@ -117,12 +162,16 @@ void row_recall(struct ledger_row *r, connection_set bit, uint64_t index)
 			r->olds[i].mask |= bit;
 			return;
 		}
+	const struct bytes image = archive_find(r->archive, index, &r->arena);
+
+	row_remember(r, &(struct row_old){ROW_OWN, bit, image});
 }
 
 /* -- records --------------------------------------------------------------- */
 void row_init(struct ledger_row *r)
 {
 	r->buf = (struct value_buf){0};
+	arena_init(&r->arena, ARENA_BLOCK_BYTES);
 	r->is_known = false;
 	r->n_sides = 0;
 	r->vector.n = 0;
@@ -131,6 +180,7 @@ void row_init(struct ledger_row *r)
 void row_free(struct ledger_row *r)
 {
 	value_buf_free(&r->buf);
+	arena_free(&r->arena);
 }
 
 static void row_clear(struct ledger_row *r)
@@ -142,7 +192,10 @@ static void row_clear(struct ledger_row *r)
 	r->stamp_us = 0;
 	r->has = r->spared = r->sent = r->judged = 0;
 	r->vector.n = 0;
-	r->n_sides = r->n_olds = 0;
+	r->n_sides = 0;
+	row_forget_olds(r);
+	r->has_archive = false;
+	arena_clear(&r->arena);
 	r->is_insert = r->is_key_changed = r->is_uncaptured = false;
 	r->credits = r->image = (struct bytes){0};
 }
@@ -176,6 +229,8 @@ static void read_olds(struct value_reader *in, struct ledger_row *r)
 		r->olds[i].mask = connection_set_read(in);
 		r->olds[i].image = value_take_bytes(in);
 	}
+	if (r->has_archive)
+		r->archive = value_take_bytes(in);
 }
 
 /* The record is trusted: row_save() wrote it, and the store verified it. */
@@ -191,6 +246,7 @@ static void read_row_record(struct ledger_row *r, struct bytes value)
 	r->is_insert = flags & FLAG_INSERT;
 	r->is_key_changed = flags & FLAG_KEY_CHANGED;
 	r->is_uncaptured = flags & FLAG_UNCAPTURED;
+	r->has_archive = flags & FLAG_ARCHIVE;
 	r->saved_index = value_take_varint(&in);
 	r->index = value_take_varint(&in);
 	r->ordinal = (uint32_t)value_take_varint(&in);
@@ -226,7 +282,8 @@ void row_images(struct bytes record, image_visit visit, void *ctx)
 	struct value_reader in = value_scan_begin(record);
 	struct vvec vector;
 
-	in.at++; /* flags */
+	const uint8_t flags = *in.at++;
+
 	skip_varints(&in, NUMBERS);
 	for (int i = 0; i < SETS; i++)
 		connection_set_read(&in);
@@ -240,6 +297,8 @@ void row_images(struct bytes record, image_visit visit, void *ctx)
 		connection_set_read(&in);
 		visit(ctx, value_take_bytes(&in));
 	}
+	if (flags & FLAG_ARCHIVE)
+		archive_images(value_take_bytes(&in), visit, ctx);
 	value_take_bytes(&in); /* credits */
 	CHECK(!in.is_bad);
 	visit(ctx, (struct bytes){in.at, (size_t)(in.end - in.at)});
@@ -317,6 +376,8 @@ static uint8_t flags_of(const struct ledger_row *r)
 		flags |= FLAG_KEY_CHANGED;
 	if (r->is_uncaptured)
 		flags |= FLAG_UNCAPTURED;
+	if (r->has_archive)
+		flags |= FLAG_ARCHIVE;
 	if (r->is_read)
 		flags |= FLAG_READ | (unsigned)r->origin << ORIGIN_SHIFT;
 	return (uint8_t)flags;
@@ -330,6 +391,8 @@ static void write_olds(struct value_buf *buf, const struct ledger_row *r)
 		connection_set_write(buf, r->olds[i].mask);
 		value_buf_bytes(buf, r->olds[i].image);
 	}
+	if (r->has_archive)
+		value_buf_bytes(buf, r->archive);
 }
 
 void row_save(struct ledger_row *r, const struct kv *kv, struct value_buf *buf)
@@ -338,6 +401,8 @@ void row_save(struct ledger_row *r, const struct kv *kv, struct value_buf *buf)
 
 	row_check(r);
 	drop_olds(r);
+	if (r->archive.len && !is_archive_needed(r))
+		r->archive = (struct bytes){0};
 
 	buf->len = 0;
 	value_buf_put(buf, &flags, 1);

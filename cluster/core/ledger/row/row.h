@@ -24,6 +24,7 @@
 #ifndef CLUSTER_CORE_LEDGER_ROW_ROW_H
 #define CLUSTER_CORE_LEDGER_ROW_ROW_H
 
+#include "base/arena.h"
 #include "base/kv.h"
 #include "cluster/core/ledger/conflict/policy.h"
 #include "cluster/core/ledger/row/image.h"
@@ -87,8 +88,9 @@ struct row_old {
 #define ROW_FIRST (UINT64_MAX - 2)
 #define ROW_BASE (UINT64_MAX - 3)
 /*
- * Beyond this many, the oldest version that no side has yet is forgotten. A
- * merge may then lack its base.
+ * Beyond this many, the oldest version that no side has yet moves to the
+ * archive (archive.h). Without one it is forgotten, and a merge may lack its
+ * base.
  */
 enum { ROW_OLDS = 8 };
 
@@ -119,11 +121,14 @@ struct ledger_row {
 	size_t n_sides;
 	struct row_old olds[ROW_OLDS]; /* the oldest first */
 	size_t n_olds;
+	bool has_archive;               /* it may still be empty */
+	struct bytes archive;           /* versions before the olds */
 	bool is_insert, is_key_changed; /* flags of the head's change */
 	bool is_uncaptured;             /* the head: gap/uncaptured.h */
 	struct bytes credits; /* of the head's fields: conflict/arbitrate.c */
 	struct bytes image;   /* of the head: one change */
 	struct value_buf buf; /* the record as it was loaded */
+	struct arena arena;   /* for the archive, until the next load */
 };
 
 /* Returns the set with a version's origin. It is empty for an operator. */
@@ -179,6 +184,8 @@ void row_remember(struct ledger_row *r, const struct row_old *old);
 /* The same, but when a version has to be forgotten for it, a connection that
  * gets that one later has an unknown version instead of an earlier one. */
 void row_remember_exactly(struct ledger_row *r, const struct row_old *old);
+/* Forgets all earlier versions. */
+void row_forget_olds(struct ledger_row *r);
 /*
  * Call this when a change shows that the row existed on the connection. If the
  * last write there was a delete, it must have missed the row, so the connection

@@ -46,12 +46,17 @@ void row_copy_sides(struct ledger_row *to, const struct ledger_row *from)
  */
 static void consume_gap(struct ledger_row *r, struct row_side *s, uint64_t seen)
 {
+	const connection_set bit = catalog_bit(s->connection_id);
+
 	if (seen >= s->gap_to)
 		s->gap_from = s->gap_to = 0;
 	if (seen <= s->gap_from || s->gap_from == 0)
 		return;
 	s->gap_from = seen;
-	row_note(r, ROW_LACKS, catalog_bit(s->connection_id));
+	row_note(r, ROW_LACKS, bit);
+	/* The archive would supply the version from before the gap. */
+	if (r->has_archive)
+		row_remember(r, &(struct row_old){.mask = bit});
 }
 
 /* Updates the side's version after its first n deliveries were applied. */

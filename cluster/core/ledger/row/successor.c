@@ -66,6 +66,7 @@ static bool convert_record(struct ledger_turn *t,
 	r->image = version_under(&k, key, r->image);
 	for (size_t i = 0; i < r->n_olds; i++)
 		r->olds[i].image = version_under(&k, key, r->olds[i].image);
+	r->archive = (struct bytes){0};
 	row_key_of(&r->key, k.to->id, key);
 	r->is_stored = false;
 	r->n_open = r->wait_id = 0;

@@ -289,7 +289,8 @@ static void set_head(struct ledger_turn *t, struct ledger_row *r,
 					.origin = r->origin,
 					.image = image});
 	row_note(r, ROW_OWED, r->sent);
-	r->n_olds = r->vector.n = 0;
+	row_forget_olds(r);
+	r->vector.n = 0;
 	r->credits = (struct bytes){0};
 	vvec_raise(&r->vector, there->maker, t->w->index);
 }
@@ -376,7 +377,7 @@ static void offer(struct ledger_turn *t, struct ledger_row *r,
 	verdict_crown(t, r, &read, 0);
 	r->is_insert = e->is_new;
 	row_note(r, ROW_UNJUDGED, r->judged);
-	r->n_olds = 0;
+	row_forget_olds(r);
 	row_remember(r, &(struct row_old){ROW_BASE, 0, e->base});
 	row_remember(r, &(struct row_old){ROW_FIRST, 0, e->first});
 	ask(t, r, c, find_unoffered(t, c, e->image));

@@ -126,7 +126,7 @@ void repair_write_crown(struct ledger_turn *t, struct ledger_row *r,
 					.origin = ORIGIN_HEAL,
 					.image = as_removal(t, image)});
 	r->credits = (struct bytes){0};
-	r->n_olds = 0;
+	row_forget_olds(r);
 	vvec_raise(&r->vector, r->maker, t->w->index);
 }
 

@@ -40,7 +40,8 @@ static void set_head(struct ledger_turn *t, struct ledger_row *r,
 				     .stamp_us = v->claim.stamp_us,
 				     .is_insert = v->is_told && v->told.is_new,
 				     .image = v->claim.image});
-	r->n_olds = r->vector.n = 0;
+	row_forget_olds(r);
+	r->vector.n = 0;
 	r->credits = (struct bytes){0};
 	vvec_raise(&r->vector, v->claim.maker, t->w->index);
 }
@@ -408,7 +409,7 @@ static bool take_change(struct ledger_turn *t, struct ledger_row *r,
 		return false;
 	rewound_offer(t, r, c);
 	r->origin = ORIGIN_HEAL;
-	r->n_olds = 0;
+	row_forget_olds(r);
 	return true;
 }
 
