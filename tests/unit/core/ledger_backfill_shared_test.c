@@ -1,11 +1,11 @@
 /* WEST and EAST share the columns and have no before images. NORTH joins them,
  * and must be read because it may have values of its own. */
 #include "backfill_model.h"
+#include "cluster/core/alerts/loss.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
 
-/* The sharing sides have `shared` in row 0, and NORTH has `own`. */
-static void join(bool keeps_base, int field, int64_t shared, int64_t own)
+static void share(bool keeps_base, int field, int64_t shared)
 {
 	begin_model(false);
 	m.rig.pair->keeps_base = keeps_base;
@@ -14,9 +14,20 @@ static void join(bool keeps_base, int field, int64_t shared, int64_t own)
 	settle();
 	update(WEST, 0, field, shared);
 	settle();
+}
+
+static void join_north(int field, int64_t own)
+{
 	m.sides[NORTH].has_columns = true;
 	m.sides[NORTH].rows[0].values[field] = own;
 	migrate(NORTH);
+}
+
+/* The sharing sides have `shared` in row 0, and NORTH has `own`. */
+static void join(bool keeps_base, int field, int64_t shared, int64_t own)
+{
+	share(keeps_base, field, shared);
+	join_north(field, own);
 }
 
 /* All changes arrive, but no reader makes progress. */
@@ -300,9 +311,8 @@ static void test_an_upgrade_counts_an_increment_once(void **state)
 }
 
 /* Row 0 is to get the key 1, which is free on all sides. */
-static void join_before_key_change(int field)
+static void free_key(void)
 {
-	join(false, field, 5, 100);
 	m.rig.pair->policy = new_policy(
 		&m.rig, SYNOD__DEFINITION__POLICY__RULE__LAST_WRITE_WINS);
 	m.rig.pair->policy->key_vs_update =
@@ -312,6 +322,17 @@ static void join_before_key_change(int field)
 		m.sides[id].rows[1] = (struct record){0};
 		assert_false(apply(id, false));
 	}
+}
+
+static void join_before_key_change(int field)
+{
+	join(false, field, 5, 100);
+	free_key();
+}
+
+static bool has_notice(void)
+{
+	return loss_next(&m.rig.kv, RIG_PAIR, &(struct loss){0});
 }
 
 /* Any side moves the row. NORTH may have been read, and a shared value may be
@@ -337,6 +358,7 @@ static void test_a_key_change_keeps_each_sides_value(void **state)
 		if (field == LABEL)
 			assert_true(count_journaled(0, LABEL, 100) ||
 				    count_journaled(1, LABEL, 100));
+		assert_false(has_notice());
 		end_model();
 	}
 }
@@ -356,6 +378,189 @@ static void test_a_key_change_keeps_withheld_increments(void **state)
 	settle();
 	expect(1, POINTS, 108);
 	end_model();
+}
+
+/* Reports row 0, and nothing else. */
+static void read_first(uint32_t id)
+{
+	read_next(id);
+	capture_all(id);
+}
+
+/* One statement gives row 0 the key 1 and this label. */
+static void move_and_write(uint32_t id, int64_t label)
+{
+	m.sides[id].rows[0].values[LABEL] = label;
+	change_key_of(id, 0, 1);
+	capture_all(id);
+}
+
+static void test_a_key_change_that_writes_hides_no_own_value(void **state)
+{
+	for (int i = 0; i < 6; i++) {
+		join_before_key_change(LABEL);
+		if (i / 2 == 1)
+			read_first(WEST);
+		if (i / 2 == 2)
+			update(WEST, 0, VISITS, 1);
+		deliver_all();
+		move_and_write(i % 2 ? EAST : WEST, 7);
+		settle();
+		expect(1, LABEL, 7);
+		assert_int_equal(count_journaled(1, LABEL, 100), 1);
+		assert_false(has_notice());
+		end_model();
+	}
+}
+
+/* NORTH has added the column, in which the others have a value or none. */
+static void test_a_key_change_that_writes_hides_no_shared_value(void **state)
+{
+	for (int64_t shared = 0; shared <= 5; shared += 5) {
+		share(false, LABEL, shared);
+		migrate(NORTH);
+		free_key();
+		move_and_write(NORTH, 7);
+		settle();
+		expect(1, LABEL, shared ? shared : 7);
+		assert_int_equal(count_journaled(1, LABEL, 7), shared != 0);
+		assert_false(has_notice());
+		end_model();
+	}
+}
+
+/* NORTH applies WEST's update before it joins, and EAST does so later. */
+static void update_before_join(void)
+{
+	share(false, LABEL, 5);
+	free_key();
+	update(WEST, 0, VISITS, 1);
+	capture_all(WEST);
+	assert_true(apply(NORTH, false));
+}
+
+static void test_a_key_change_of_a_row_in_flight_is_not_silent(void **state)
+{
+	for (int i = 0; i < 4; i++) {
+		const bool is_read = i % 2;
+
+		update_before_join();
+		join_north(LABEL, 100);
+		assert_false(apply(NORTH, false));
+		if (is_read)
+			log_row(NORTH, 0, TXN_BACKFILL,
+				(struct change_row){.op = CHANGE_PATCH,
+						    .is_early = true});
+		capture_all(NORTH);
+		m.rig.level = i / 2 ? LEVEL_DEPLOYS - 1 : LEVEL_DEPLOYS;
+		move_and_write(WEST, 5);
+		settle();
+		expect(1, LABEL, 5);
+		assert_int_equal(count_journaled(1, LABEL, 100), i == 1);
+		assert_int_equal(has_notice(), i == 0);
+		end_model();
+	}
+}
+
+/* Row 2 gets the key of row 0, whose value is still on its way to WEST. */
+static void test_a_key_change_to_a_reused_key_is_not_silent(void **state)
+{
+	for (int is_read = 0; is_read < 2; is_read++) {
+		join(false, LABEL, 0, 9);
+		m.sides[NORTH].rows[2].values[LABEL] = 100;
+		free_key();
+		read_first(WEST);
+		for (int key = 0; key <= 2 * is_read; key++)
+			read_first(NORTH);
+		delete_or_insert(WEST, 0);
+		change_key_of(WEST, 2, 0);
+		capture_all(WEST);
+		settle();
+		assert_int_equal(count_journaled(0, LABEL, 100), is_read);
+		assert_int_equal(has_notice(), !is_read);
+		end_model();
+	}
+}
+
+/* EAST inserts the key to which WEST or NORTH moves the row. */
+static void test_a_key_change_to_a_taken_key_is_not_silent(void **state)
+{
+	for (int i = 0; i < 3; i++) {
+		const bool is_read = i > 0;
+
+		join_before_key_change(LABEL);
+		if (is_read)
+			read_first(NORTH);
+		delete_or_insert(EAST, 1);
+		capture_all(EAST);
+		move_and_write(i < 2 ? WEST : NORTH, i < 2 ? 5 : 100);
+		settle();
+		assert_int_equal(count_journaled(1, LABEL, 100), is_read);
+		assert_int_equal(has_notice(), !is_read);
+		end_model();
+	}
+}
+
+/* If NORTH applies both changes together, it cannot report the row first. */
+static void test_a_write_after_a_key_change_is_not_silent(void **state)
+{
+	for (int has_moved = 0; has_moved < 2; has_moved++) {
+		join_before_key_change(LABEL);
+		m.sides[NORTH].is_in_doubt = has_moved;
+		move_and_write(WEST, 5);
+		if (has_moved)
+			deliver_all();
+		update(WEST, 1, LABEL, 7);
+		capture_all(WEST);
+		settle();
+		expect(1, LABEL, 7);
+		assert_int_equal(count_journaled(1, LABEL, 100), has_moved);
+		assert_int_equal(has_notice(), !has_moved);
+		end_model();
+	}
+}
+
+/* Any side moves the row, which may be in flight or meet an insert. A sharing
+ * side also writes the column. */
+static void test_an_added_column_raises_no_notice(void **state)
+{
+	for (int i = 0; i < 3 * N_SIDES; i++) {
+		const uint32_t id = 1 + (uint32_t)i % N_SIDES;
+
+		update_before_join();
+		if (i / N_SIDES)
+			settle();
+		migrate(NORTH);
+		if (i / N_SIDES == 2) {
+			delete_or_insert(1 + id % N_SIDES, 1);
+			capture_all(1 + id % N_SIDES);
+		}
+		move_and_write(id, id == NORTH ? 0 : 7);
+		if (id != NORTH)
+			update(id, 1, LABEL, 8);
+		settle();
+		assert_false(has_notice());
+		end_model();
+	}
+}
+
+/* WEST has added the column earlier, and so must be read although it is empty.
+ */
+static void test_an_empty_column_raises_no_notice(void **state)
+{
+	for (uint32_t id = 1; id <= N_SIDES; id++) {
+		begin_model(false);
+		m.sides[WEST].has_columns = true;
+		migrate_with_earlier(EAST);
+		free_key();
+		update(id, 0, VISITS, 1);
+		move_and_write(id, 0);
+		update(id, 1, VISITS, 1);
+		settle();
+		assert_false(has_notice());
+		assert_int_equal(figures(&m.rig).n_conflicts, 0);
+		end_model();
+	}
 }
 
 static unsigned draw(unsigned n)
@@ -575,6 +780,19 @@ int main(void)
 		cmocka_unit_test(test_an_upgrade_counts_an_increment_once),
 		cmocka_unit_test(test_a_key_change_keeps_each_sides_value),
 		cmocka_unit_test(test_a_key_change_keeps_withheld_increments),
+		cmocka_unit_test(
+			test_a_key_change_that_writes_hides_no_own_value),
+		cmocka_unit_test(
+			test_a_key_change_that_writes_hides_no_shared_value),
+		cmocka_unit_test(
+			test_a_key_change_of_a_row_in_flight_is_not_silent),
+		cmocka_unit_test(
+			test_a_key_change_to_a_reused_key_is_not_silent),
+		cmocka_unit_test(
+			test_a_key_change_to_a_taken_key_is_not_silent),
+		cmocka_unit_test(test_a_write_after_a_key_change_is_not_silent),
+		cmocka_unit_test(test_an_added_column_raises_no_notice),
+		cmocka_unit_test(test_an_empty_column_raises_no_notice),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

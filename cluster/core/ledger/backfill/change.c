@@ -153,6 +153,7 @@ static void replace_values(struct cells *x, struct backfill_cell *c,
 	c->owner_id = u->source_id;
 	c->replaced = value_is_told(&u->was) ? u->was : own->now;
 	c->unread |= cell_find_unread(x, c) & losers;
+	identity_note_write(x, c);
 	for (const struct cell_value *v = c->values;
 	     v < c->values + c->n_values; v++) {
 		const connection_set sides = cell_sides_of(x, c, v) & losers;

@@ -2,9 +2,12 @@
  * follows a key change, and is not inherited by a new row with the same key. */
 #include "cluster/core/ledger/backfill/reread.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
+#include "cluster/core/alerts/loss.h"
 #include "cluster/core/ledger/row/absent.h"
+#include "proto/counter.h"
 #include "proto/level.h"
 
 void identity_leave_key(struct ledger_turn *t, const struct ledger_row *r,
@@ -111,6 +114,27 @@ static bool is_left_behind(const struct ledger_turn *t, struct bytes key)
 }
 
 /*
+ * A write would replace unread values, and nobody could report them. With its
+ * earlier value forgotten, the source's new one counts as read, and the cell
+ * stays undecided.
+ */
+static void defer_write(const struct cells *x, struct backfill_cell *c,
+			const struct arrival *a)
+{
+	const bool is_joining = c->waiting & catalog_bit(a->source_id);
+	struct cell_value *v =
+		cell_find(c, is_joining ? a->source_id : BACKFILL_SHARED);
+	const struct value initial =
+		cell_initial(x, c->field, a->source_id, &a->now);
+
+	if (v && !c->pending && !cell_is_complete(x, c) &&
+	    !counter_is(x->t->table->table->fields[c->field]) &&
+	    !value_equal(&v->now, &a->now) &&
+	    backfill_is_own_value(&a->now, &initial))
+		v->first = (struct value){.state = VALUE_ABSENT};
+}
+
+/*
  * Moves an undecided cell, so that the change can be taken as an update of it.
  * Returns false if an insert loses nothing, or if the column is in flight under
  * the old key or to the source under the new one.
@@ -136,6 +160,7 @@ static bool move_contested(struct cells *x, struct backfill_cell *c,
 	/* shared_delays_decision() applies to the value that is sent again. */
 	if (shared)
 		shared->index = c->index;
+	defer_write(x, c, a);
 	reread_request(x->t->w, x->t->table->table->id, x->key, 0);
 	return true;
 }
@@ -163,6 +188,82 @@ static void take_arrival(struct cells *x, struct backfill_cell *c,
 	*c = (struct backfill_cell){.field = c->field, .values = c->values};
 	cell_open(c, a->source_id)->now = a->now;
 	cell_set(x, c, a->known, catalog_bit(a->source_id));
+}
+
+/* An apply task reads a row under the key that it is about to write, and so
+ * cannot report what a row has while it is still under its previous key. */
+static void raise_notices(const struct cells *x, uint32_t field,
+			  connection_set unread)
+{
+	const Synod__Definition__Table *table = x->t->table->table;
+	struct loss loss = {.table_id = table->id, .time_us = x->t->time_us};
+	char text[TASK_TEXT_MAX];
+
+	(void)snprintf(
+		text, sizeof text,
+		"a value of column %.63s may have been replaced, "
+		"because its row's primary key changed before the backfill had read it",
+		table->fields[field]->name);
+	for (; unread; unread &= unread - 1) {
+		loss.connection_id = connection_first(unread);
+		(void)loss_raise(x->t->w, &loss, text);
+	}
+}
+
+void identity_note_write(const struct cells *x, const struct backfill_cell *c)
+{
+	connection_set unmoved = 0;
+
+	if (x->t->w->level < LEVEL_DEPLOYS || !c->unread ||
+	    !reread_is_requested(x->t->w->kv, x->t->table->table->id, x->key))
+		return;
+	for (connection_set rest = c->unread; rest; rest &= rest - 1)
+		if (c->is_moved || row_last(x->r, connection_first(rest)))
+			unmoved |= catalog_bit(connection_first(rest));
+	raise_notices(x, c->field, unmoved);
+}
+
+/*
+ * The row leaves an undecided cell behind, whose values are replaced by the one
+ * that it carries or by the row that has the new key. Journals those that are
+ * known, and raises a notice for the others.
+ */
+static void abandon_cell(const struct cells *x, const struct arrival *a,
+			 struct value carried, bool is_from_source)
+{
+	const connection_set bit = catalog_bit(a->source_id);
+	struct backfill_cell old = *a->old;
+	connection_set losers = old.waiting;
+
+	if (is_from_source && (old.waiting & bit))
+		losers = x->t->table->sources & ~bit;
+	if (value_is_told(&a->known)) {
+		struct cell_value *shared = cell_open(&old, BACKFILL_SHARED);
+
+		if (!value_is_told(&shared->first))
+			shared->first = shared->now = a->known;
+	}
+	old.value = carried;
+	old.owner_id = a->source_id;
+	for (const struct cell_value *v = old.values;
+	     v < old.values + old.n_values; v++) {
+		/* No other side has a withheld increment. */
+		const connection_set sides = cell_sides_of(x, &old, v) &
+					     (value_equal(&v->first, &v->now)
+						      ? losers
+						      : x->t->table->sources);
+
+		if (!sides || !value_is_told(&v->now) ||
+		    value_equal(&v->now, &carried))
+			continue;
+		const struct value initial = cell_initial(
+			x, old.field, connection_first(sides), &v->now);
+
+		if (backfill_is_own_value(&v->now, &initial))
+			cell_journal_always(x, &old, connection_first(sides),
+					    v->now);
+	}
+	raise_notices(x, old.field, cell_find_unread(x, &old) & losers & ~bit);
 }
 
 struct value *identity_take_key(struct cells *x,
@@ -197,13 +298,23 @@ struct value *identity_take_key(struct cells *x,
 
 		if (is_free && move_contested(x, &x->list[i], &a, old.key))
 			continue;
-		if (value_is_told(&a.now) && !(a.old && is_outdated(x, &a)))
-			continue;
-		/* Otherwise the claim may lose to the row that has the key. */
-		if (is_free)
-			take_arrival(x, &x->list[i], &a);
-		values[field] = (struct value){.state = VALUE_ABSENT};
-		known[field] = is_free ? a.known : values[field];
+		const bool is_from_source =
+			value_is_told(&a.now) && !(a.old && is_outdated(x, &a));
+
+		if (!is_from_source) {
+			/* Otherwise the claim may lose to the key's row. */
+			if (is_free)
+				take_arrival(x, &x->list[i], &a);
+			values[field] = (struct value){.state = VALUE_ABSENT};
+			known[field] = is_free ? a.known : values[field];
+		}
+		const struct value carried =
+			is_from_source ? a.now : known[field];
+
+		if (t->w->level >= LEVEL_DEPLOYS && a.old && a.old->waiting &&
+		    (!is_free || value_is_told(&carried)) &&
+		    !is_left_behind(t, old.key))
+			abandon_cell(x, &a, carried, is_from_source);
 	}
 	return known;
 }

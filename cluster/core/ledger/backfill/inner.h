@@ -286,6 +286,9 @@ void identity_leave_key(struct ledger_turn *t, const struct ledger_row *r,
 struct value *identity_take_key(struct cells *x,
 				const struct ledger_claim *claim,
 				struct value *values);
+/* An update decides the cell. Raises a notice for each side in c->unread that
+ * may still have the row under its previous key. */
+void identity_note_write(const struct cells *x, const struct backfill_cell *c);
 
 /* -- single.c: a row that was created without some columns ----------------- */
 /*

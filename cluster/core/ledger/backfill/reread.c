@@ -48,6 +48,15 @@ void reread_request(const struct ledger_world *w, uint32_t table_id,
 	save_reread(w->kv, &name, &(struct reread){key, receivers, 0});
 }
 
+bool reread_is_requested(const struct kv *kv, uint32_t table_id,
+			 struct bytes key)
+{
+	const struct row_key name = backfill_key(KEY_REREAD, table_id, key);
+	struct bytes record;
+
+	return kv->get(kv->ctx, row_key_bytes(&name), &record);
+}
+
 static connection_set find_readers(const struct kv *kv, uint32_t table_id)
 {
 	struct column_backfill b = {0};

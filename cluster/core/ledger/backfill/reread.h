@@ -12,6 +12,8 @@
  * one there are none, and the readers of its backfill report the row. */
 void reread_request(const struct ledger_world *w, uint32_t table_id,
 		    struct bytes key, connection_set receivers);
+bool reread_is_requested(const struct kv *kv, uint32_t table_id,
+			 struct bytes key);
 /* As backfill_list_rows. */
 size_t reread_list(const struct kv *kv, const struct backfill_lookup *q);
 /* The source has read a row of the turn's table, or found none. False: it may
