@@ -236,12 +236,43 @@ void bulk_journal(const struct cells *x, struct backfill_cell *c,
 		  uint32_t loser_id, struct value lost);
 
 /* -- change.c: changes of a table with a backfill -------------------------- */
+/* Applies one column of a change, or of a reader's row, to its cell. This may
+ * restate the column. */
+void cell_take_column(struct cells *x, struct backfill_cell *c,
+		      struct column_change *u);
+/* The first report of a side whose value a write is about to replace. */
+void cell_take_unread(const struct cells *x, struct backfill_cell *c,
+		      const struct column_change *u);
+/* The decided value replaces one on a side that has had a gap. Journals that
+ * unless the log explains it. */
+void cell_journal_hidden(const struct cells *x, struct backfill_cell *c,
+			 uint32_t id, struct value found);
+/* The image with these values, in the arena of the row. */
+struct bytes backfill_with_values(struct ledger_turn *t, struct bytes image,
+				  const struct value *values);
 /* Corrects the candidate's outdated columns, before conflict resolution. */
 void backfill_prepare(struct ledger_turn *t, struct ledger_row *r,
 		      struct ledger_claim *c);
 /* Call this after conflict resolution. It loads the row again. */
 void backfill_finish(struct ledger_turn *t, uint32_t source_id,
 		     struct bytes key);
+/*
+ * Does the winner have a value in a column that the candidate lacks, which its
+ * origin neither has nor will get from a backfill? That side's next change must
+ * then not count as having seen the winner's value.
+ */
+bool backfill_misses_value(struct ledger_turn *t, struct ledger_row *r,
+			   const struct ledger_claim *c);
+/* An image of the row without the columns whose cells are undecided. */
+struct bytes backfill_hide_undecided(struct ledger_turn *t,
+				     struct ledger_row *r, struct bytes image);
+/* A side's recorded row, with the counters that backfill_prepare() has restated
+ * in the base of its change. The recorded ones may be of a dropped column. */
+struct bytes backfill_keep_restated(struct ledger_turn *t, struct ledger_row *r,
+				    uint32_t side_id, struct bytes base,
+				    struct bytes recorded);
+
+/* -- read.c: rows that were read ------------------------------------------- */
 /* A MOVE, which may omit the column and escape the scan. */
 void backfill_take_move(struct ledger_turn *t, const struct change *c);
 /* A change of TXN_BACKFILL. */
@@ -255,25 +286,10 @@ void backfill_take_replaced(struct ledger_turn *t, uint32_t target_id,
 			    struct bytes existing, struct bytes patch);
 /* The image without the columns that are being backfilled. */
 struct bytes backfill_hide(struct ledger_turn *t, struct bytes image);
-/*
- * Does the winner have a value in a column that the candidate lacks, which its
- * origin neither has nor will get from a backfill? That side's next change must
- * then not count as having seen the winner's value.
- */
-bool backfill_misses_value(struct ledger_turn *t, struct ledger_row *r,
-			   const struct ledger_claim *c);
-/* An image of the row without the columns whose cells are undecided. */
-struct bytes backfill_hide_undecided(struct ledger_turn *t,
-				     struct ledger_row *r, struct bytes image);
 /* A side's row without the columns that await their backfill there, unless an
  * uncaptured write has changed them. */
 struct bytes backfill_hide_unfilled(struct ledger_turn *t, struct ledger_row *r,
 				    uint32_t side_id, struct bytes image);
-/* A side's recorded row, with the counters that backfill_prepare() has restated
- * in the base of its change. The recorded ones may be of a dropped column. */
-struct bytes backfill_keep_restated(struct ledger_turn *t, struct ledger_row *r,
-				    uint32_t side_id, struct bytes base,
-				    struct bytes recorded);
 
 /* -- identity.c: key changes and reused keys, before resolution ------------ */
 void identity_leave_key(struct ledger_turn *t, const struct ledger_row *r,
