@@ -249,6 +249,12 @@ struct bytes arbitration_credit_answer(struct ledger_turn *t,
  * a script's answer is pending. */
 bool arbitration_is_sum(struct ledger_turn *t, const struct ledger_row *r,
 			const struct ledger_claim *c);
+/* Returns true if the candidate is a concurrent update whose increments cannot
+ * be computed, because `base: keep` does not know which version its origin had.
+ */
+bool arbitration_lacks_counter_base(struct ledger_turn *t,
+				    const struct ledger_row *r,
+				    const struct ledger_claim *c);
 
 /* -- conflict/authority.c: fields that belong to one connection
  * ----------------

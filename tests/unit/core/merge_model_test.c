@@ -527,6 +527,17 @@ static void test_an_unknown_base_is_reported_and_journaled(void **state)
 	}
 }
 
+/* A restored side offers its edit of a row that is not in flight. */
+static void test_a_restored_side_updates_a_row_at_rest(void **state)
+{
+	struct model *m = add_while_lagging((struct lag){1, 1, 1});
+
+	rig_gap(&m->rig, 2, true);
+	add_and_capture(m, 2, 1);
+	assert_false(has_notice(m));
+	rig_free(&m->rig);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -540,6 +551,7 @@ int main(void)
 		cmocka_unit_test(test_a_side_far_behind_loses_no_increment),
 		cmocka_unit_test(
 			test_an_unknown_base_is_reported_and_journaled),
+		cmocka_unit_test(test_a_restored_side_updates_a_row_at_rest),
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));

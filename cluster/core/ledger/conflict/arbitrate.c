@@ -439,14 +439,23 @@ static struct descent descent_of(struct ledger_turn *t,
 	return d;
 }
 
-/* Returns true if the candidate is an update whose increments cannot be
- * computed, because it is unknown which version its origin had. */
-static bool lacks_counter_base(const struct ledger_turn *t,
-			       const struct ledger_row *r,
-			       const struct ledger_claim *c)
+static bool has_counter_value(struct ledger_turn *t, struct bytes image)
+{
+	const Synod__Definition__Table *table = t->table->table;
+	const struct value *values = absent_values(t, image);
+
+	for (size_t i = 0; i < table->n_fields; i++)
+		if (counter_is(table->fields[i]) && value_is_told(&values[i]))
+			return true;
+	return false;
+}
+
+bool arbitration_lacks_counter_base(struct ledger_turn *t,
+				    const struct ledger_row *r,
+				    const struct ledger_claim *c)
 {
 	if (!merges_by_kept_base(t) || !c->told || c->told->has_before ||
-	    (r->has & maker_bit(c->maker)) || r->is_read ||
+	    !r->is_known || (r->has & maker_bit(c->maker)) || r->is_read ||
 	    image_is_delete(r->image) || image_is_delete(c->image) ||
 	    arbitration_is_insert(t, c))
 		return false;
@@ -454,7 +463,7 @@ static bool lacks_counter_base(const struct ledger_turn *t,
 		if ((r->olds[i].mask & maker_bit(c->maker)) &&
 		    image_is_whole(r->olds[i].image))
 			return false;
-	return counter_is_in(t->table->table);
+	return has_counter_value(t, c->image);
 }
 
 static void report_unknown_base(const struct ledger_turn *t)
@@ -597,17 +606,18 @@ void arbitration_head(struct ledger_turn *t, struct ledger_row *r,
 {
 	const struct descent d = descent_of(t, r, c);
 	const struct bytes base = d.base;
+	const bool lacks_base = arbitration_lacks_counter_base(t, r, c);
 	struct merge_outcome out;
 	struct vvec vector;
 
-	if (lacks_counter_base(t, r, c))
+	if (lacks_base)
 		report_unknown_base(t);
 	if (!is_dismissed(t, r, c, &out) &&
 	    !replaces_old_row(t, r, c, &d, &out))
 		decide_fight(t, r, c, &d, &out);
 	stay_handed_over(t, r, c, base, &out);
 	claim_vector(t, r, c, &vector);
-	if (out.is_contested ||
+	if (out.is_contested || lacks_base ||
 	    vvec_compare(&r->vector, &vector) == VVEC_CONCURRENT)
 		journal_add(t, r, c,
 			    &(struct journal_verdict){.verdict = &out.verdict,
@@ -638,8 +648,6 @@ bool arbitration_is_sum(struct ledger_turn *t, const struct ledger_row *r,
 	const Synod__Definition__Table *table = t->table->table;
 	bool has_sums = false, has_scripts = false;
 
-	if (lacks_counter_base(t, r, c))
-		return true;
 	for (size_t i = 0; i < table->n_fields; i++) {
 		const Synod__Definition__Policy *p = table->fields[i]->policy;
 		has_sums |=

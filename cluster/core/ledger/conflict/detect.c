@@ -744,6 +744,7 @@ void verdict_claim(struct ledger_turn *t, struct ledger_row *r,
 		verdict_crown(t, r, c, verdict_audience(t, r, c));
 	else if (absent_is_same(t, r->image, c->image) &&
 		 !arbitration_is_sum(t, r, c) &&
+		 !arbitration_lacks_counter_base(t, r, c) &&
 		 !backfill_misses_value(t, r, c))
 		join_head(t, r, c);
 	else if (r->is_read)
