@@ -70,7 +70,7 @@ struct ledger_memory {
 	/* Of the entry that is being applied. */
 	struct ledger_row row, table_row;
 	struct catalog_table paused_table; /* without targets */
-	struct value_buf record, image, merged, emptied_key;
+	struct value_buf record, image, merged;
 	struct arena arena;       /* of the row at hand */
 	struct value_buf waiters; /* of one queue, not yet written */
 	uint32_t waiters_sync, waiters_id, n_waiters_parts;

@@ -226,7 +226,6 @@ void memory_free(struct ledger_memory *m)
 	value_buf_free(&m->record);
 	value_buf_free(&m->image);
 	value_buf_free(&m->merged);
-	value_buf_free(&m->emptied_key);
 	value_buf_free(&m->moved);
 	value_buf_free(&m->waiters);
 	arena_free(&m->arena);

@@ -1,6 +1,7 @@
 /* The rules of the ledger, one example each: west is connection 1, east 2. */
 
 #include "cluster/core/ledger/position.h"
+#include "cluster/core/ledger/row/row.h"
 #include "ledger_pair.h"
 #include "proto/definition.pb-c.h"
 #include "proto/delta.h"
@@ -512,6 +513,56 @@ static void test_ledger_truncate_meets_a_row_in_flight(void **state)
 	assert_int_equal(sent(r, r->index, EAST), 7);
 }
 
+static void insert_with_key(struct rig *r, const struct value *id,
+			    struct bytes key)
+{
+	const struct value values[] = {*id, int_value(7), int_value(7)};
+	struct change_writer w;
+
+	rig_writer(&w);
+	change_begin(&w, TXN_LOCAL, 100);
+	change_add(&w, &(struct change_row){.op = CHANGE_PUT,
+					    .table_id = 1,
+					    .key = key,
+					    .values = values,
+					    .n_values = 3,
+					    .is_insert = true});
+	change_end(&w);
+	assert_true(rig_batch(r, WEST, &w));
+	change_writer_free(&w);
+}
+
+/* The key is longer than what precedes the earlier versions in the record. */
+static void test_ledger_truncate_keeps_earlier_versions_intact(void **state)
+{
+	static struct ledger_row row;
+	const struct value id = text_value(
+		"https://example.com/catalog/garden/furniture/benches/oak/"
+		"two-seats/with-armrests/oiled?variant=natural&size=120");
+	struct rig *r = *state;
+	struct value_buf key = {0};
+	struct row_key name;
+
+	change_key(&key, &id, 1);
+	insert_with_key(r, &id, value_buf_view(&key));
+	assert_true(
+		rig_write(r, WEST, CHANGE_TRUNCATE, &(struct rig_row){0}, 200));
+	insert_with_key(r, &id, value_buf_view(&key));
+	row_key_of(&name, 1, value_buf_view(&key));
+	row_init(&row);
+	row_load(&row, &r->kv, &name);
+	assert_true(row.n_olds > 0);
+	for (size_t i = 0; i < row.n_olds; i++) {
+		struct change version;
+
+		assert_int_equal(change_decode(row.olds[i].image, &version), 0);
+		assert_int_equal(
+			bytes_compare(version.key, value_buf_view(&key)), 0);
+	}
+	row_free(&row);
+	value_buf_free(&key);
+}
+
 static void test_ledger_forgets_outcomes(void **state)
 {
 	struct rig *r = *state;
@@ -582,6 +633,7 @@ int main(void)
 		LEDGER_TEST(test_ledger_initial_row_with_values_wins),
 		LEDGER_TEST(test_ledger_head_gets_what_a_read_row_has_more),
 		LEDGER_TEST(test_ledger_truncate_meets_a_row_in_flight),
+		LEDGER_TEST(test_ledger_truncate_keeps_earlier_versions_intact),
 		LEDGER_TEST(test_ledger_forgets_outcomes),
 		LEDGER_TEST(test_ledger_long_lists_lose_no_conflict),
 	};

@@ -128,7 +128,7 @@ struct ledger_row {
 	struct bytes credits; /* of the head's fields: conflict/arbitrate.c */
 	struct bytes image;   /* of the head: one change */
 	struct value_buf buf; /* the record as it was loaded */
-	struct arena arena;   /* for the archive, until the next load */
+	struct arena arena;   /* for images, until the next load */
 };
 
 /* Returns the set with a version's origin. It is empty for an operator. */

@@ -137,15 +137,16 @@ static void deliver_emptying(struct ledger_row *r, connection_set mask,
 void emptied_catch_up(struct ledger_turn *t, struct ledger_row *r)
 {
 	const struct ledger_emptied *e = emptied_of(t);
-	struct value_buf *key = &t->m->emptied_key;
 	connection_set peers = t->table->sources & t->table->targets;
 
 	if (!is_older(r, e))
 		return;
-	value_buf_set(key, image_decode(r->image).key);
-	r->buf.len = 0;
-	struct bytes gone =
-		image_delete(&r->buf, t->table->table->id, value_buf_view(key));
+	const struct bytes gone = image_encode(
+		&(struct change_row){.op = CHANGE_DELETE,
+				     .table_id = t->table->table->id,
+				     .key = image_decode(r->image).key},
+		&r->arena);
+
 	row_crown(r, &(struct row_head){.index = e->index,
 					.ordinal = e->ordinal,
 					.maker = e->maker,
