@@ -265,7 +265,7 @@ static void journal_unseen(const struct cells *x, const struct backfill_cell *c,
 static bool has_kept_counter(const struct cells *x,
 			     const struct backfill_cell *c, uint32_t source_id)
 {
-	if (!shared_counts_from_base(x, c, catalog_bit(source_id)))
+	if (!kept_base_is_used(x, c, catalog_bit(source_id)))
 		return false;
 	const struct value base = cell_base(x, c, source_id);
 
@@ -409,7 +409,7 @@ void backfill_prepare(struct ledger_turn *t, struct ledger_row *r,
 		}
 		/* The base takes the place of a restated before image. */
 		if (!c->told->has_before && !c->is_read)
-			(void)shared_set_base(&x, cell, c->maker, u.was);
+			(void)kept_base_set(&x, cell, c->maker, u.was);
 		values[cell->field] = u.now;
 		before[cell->field] = u.was;
 	}
@@ -476,7 +476,7 @@ void backfill_finish(struct ledger_turn *t, uint32_t source_id,
 	cells_send(&x);
 	cells_save(&x);
 	cells_note_sent(&x);
-	if (shared_restore_base(&x, source_id, is_overwritten) &&
+	if (kept_base_restore(&x, source_id, is_overwritten) &&
 	    (!is_overwritten || image_is_delete(r->image)))
 		turn_save(t, r);
 	if (!is_overwritten || !r->is_known || image_is_delete(r->image))

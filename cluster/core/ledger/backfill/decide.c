@@ -458,7 +458,7 @@ void cell_decide(struct cells *x, struct backfill_cell *c)
 				.stamp_us = x->t->time_us,
 				.image = encode_cell(x, c->field, c->value)});
 	cell_set(x, c, best.value, find_receivers(x, c, &best.value));
-	shared_update_bases(x, c);
+	kept_base_update_all(x, c);
 }
 
 /* -- delivering ------------------------------------------------------------ */

@@ -208,22 +208,23 @@ struct value shared_find_old(const struct cells *x,
 /* Notes a sharing side's increment, which the other sides are not sent. */
 void shared_count(const struct cells *x, struct backfill_cell *c,
 		  const struct column_change *u);
+
+/* -- kept_base.c: counters under `base: keep` ------------------------------ */
 /* Is it a decided counter whose increments on one of these sides are measured
  * against the row that `base: keep` remembers for that side? */
-bool shared_counts_from_base(const struct cells *x,
-			     const struct backfill_cell *c,
-			     connection_set sides);
+bool kept_base_is_used(const struct cells *x, const struct backfill_cell *c,
+		       connection_set sides);
 /* Puts a counter's decided value into the row's earlier versions, because it
  * will overwrite whichever of them a side has. */
-void shared_update_bases(struct cells *x, const struct backfill_cell *c);
+void kept_base_update_all(struct cells *x, const struct backfill_cell *c);
 /* Sets a counter in the base of a side that has yet to echo the decided value.
  * Returns true if that changes the row's record. */
-bool shared_set_base(const struct cells *x, const struct backfill_cell *c,
-		     uint32_t side_id, struct value value);
+bool kept_base_set(const struct cells *x, const struct backfill_cell *c,
+		   uint32_t side_id, struct value value);
 /* Call this after conflict resolution. It gives the side's base the counters
- * that the side will have after its echo, and returns as shared_set_base(). */
-bool shared_restore_base(const struct cells *x, uint32_t side_id,
-			 bool is_overwritten);
+ * that the side will have after its echo, and returns as kept_base_set(). */
+bool kept_base_restore(const struct cells *x, uint32_t side_id,
+		       bool is_overwritten);
 
 /* -- bulk.c ---------------------------------------------------------------- */
 /*
