@@ -1,6 +1,7 @@
 /* Modeled databases gain columns while the capture of one of them lags, and no
  * backfill brings that side the latest value. */
 #include "backfill_model.h"
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 
 /* EAST makes an update that is older than its new columns. */
@@ -129,6 +130,39 @@ static void test_a_backfilled_value_does_not_undo_a_later_write(void **state)
 	}
 }
 
+/* A gap hides WEST's 9, and EAST writes the label and deletes the row. Either
+ * WEST's reader or its apply task is the first to report the 9. */
+static void test_a_hidden_write_that_is_read_late_beats_a_delete(void **state)
+{
+	for (int is_scanned = 0; is_scanned < 2; is_scanned++) {
+		begin_model(true);
+		m.rig.pair->policy = new_policy(
+			&m.rig,
+			SYNOD__DEFINITION__POLICY__RULE__LAST_WRITE_WINS);
+		m.rig.pair->policy->delete_vs_update =
+			SYNOD__DEFINITION__POLICY__DELETE_RULE__UPDATE_WINS;
+		migrate(EAST);
+		settle();
+		m.sides[WEST].has_columns = m.sides[WEST].is_in_doubt = true;
+		migrate(WEST);
+		assert_false(apply(WEST, false));
+		update(EAST, 0, LABEL, 7);
+		delete_or_insert(EAST, 0);
+		capture_all(EAST);
+		m.sides[WEST].rows[0].values[LABEL] = 9;
+		leave_gap(WEST);
+		if (is_scanned) {
+			read_next(WEST);
+			capture_all(WEST);
+		}
+		settle();
+		for (uint32_t id = 1; id <= N_SIDES; id++)
+			assert_true(m.sides[id].rows[0].is_there);
+		expect(0, LABEL, 9);
+		end_model();
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -143,6 +177,8 @@ int main(void)
 			test_a_backfill_of_another_side_hides_no_conflict),
 		cmocka_unit_test(
 			test_a_backfilled_value_does_not_undo_a_later_write),
+		cmocka_unit_test(
+			test_a_hidden_write_that_is_read_late_beats_a_delete),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,9 +8,9 @@
 #include "cluster/core/ledger/row_filter/part.h"
 #include "proto/level.h"
 
-/* CELL_SHARING says that two more sets of sides follow. Only CELL_UNCERTAIN
- * occurs below LEVEL_DEPLOYS. */
-enum { CELL_UNCERTAIN = 1, CELL_UNSENT = 2, CELL_SHARING = 4 };
+/* CELL_SHARING says that two more sets of sides follow, and CELL_LATE that one
+ * follows after those. Only CELL_UNCERTAIN occurs below LEVEL_DEPLOYS. */
+enum { CELL_UNCERTAIN = 1, CELL_UNSENT = 2, CELL_SHARING = 4, CELL_LATE = 8 };
 
 struct cell_value *cell_find(const struct backfill_cell *c,
 			     uint32_t connection_id)
@@ -67,6 +67,8 @@ static void read_flags(struct value_reader *in, struct backfill_cell *c)
 		c->assumed = connection_set_read(in);
 		c->counted = connection_set_read(in);
 	}
+	if (flags & CELL_LATE)
+		c->read_late = connection_set_read(in);
 }
 
 static void read_cell(struct cells *x, struct value_reader *in,
@@ -172,6 +174,7 @@ static void note_arrivals(const struct cells *x, struct backfill_cell *c)
 			c->values[i].now =
 				(struct value){.state = VALUE_ABSENT};
 	c->pending &= ~arrived;
+	c->read_late &= c->pending;
 	c->assumed &= ~(arrived | c->waiting);
 }
 
@@ -288,11 +291,14 @@ static void write_flags(const struct backfill_cell *c, struct value_buf *out)
 
 	value_buf_varint(out, (c->is_uncertain ? CELL_UNCERTAIN : 0U) |
 				      (c->is_unsent ? CELL_UNSENT : 0U) |
-				      (has_sets ? CELL_SHARING : 0U));
+				      (has_sets ? CELL_SHARING : 0U) |
+				      (c->read_late ? CELL_LATE : 0U));
 	if (has_sets) {
 		connection_set_write(out, c->assumed);
 		connection_set_write(out, c->counted);
 	}
+	if (c->read_late)
+		connection_set_write(out, c->read_late);
 }
 
 static void write_cell(const struct backfill_cell *c, struct value_buf *out,

@@ -46,6 +46,7 @@ static void rebase_column(struct cells *x, struct backfill_cell *c,
 		cell_journal_hidden(x, c, u->source_id, u->was);
 	own->now = u->now;
 	own->index = x->t->w->index;
+	c->read_late &= ~catalog_bit(u->source_id);
 	if (!u->is_insert && value_equal(&u->was, &u->now)) {
 		if (!value_equal(&current, &c->value))
 			c->overwritten |= catalog_bit(u->source_id);

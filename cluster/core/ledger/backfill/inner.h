@@ -36,6 +36,9 @@ struct backfill_cell {
 	connection_set overwritten;
 	/* Sides whose value that write replaces, and which is not known yet. */
 	connection_set unread;
+	/* Pending sides whose recorded value was only read after that write. It
+	 * may be an uncaptured write of their own. */
+	connection_set read_late;
 	/* Waiting sides that may have got the other sides' value with a version
 	 * of the row: by a change, or only if they had no such row. */
 	connection_set copied, inserted;

@@ -21,6 +21,7 @@ static void take_unread_row(const struct cells *x, struct backfill_cell *c,
 
 		own->now = found;
 		own->index = x->t->w->index;
+		c->read_late |= catalog_bit(side_id);
 	}
 	cell_take_unread(
 		x, c,
@@ -98,7 +99,12 @@ struct bytes backfill_hide_unfilled(struct ledger_turn *t, struct ledger_row *r,
 	struct value *values = absent_values(t, image);
 
 	for (struct backfill_cell *c = x.list; c < x.list + x.n; c++) {
-		const struct cell_value *own = cell_find(c, side_id);
+		/* A value that was read late may itself be the uncaptured
+		 * write, so it cannot show that there was none. */
+		const struct cell_value *own =
+			c->read_late & catalog_bit(side_id)
+				? NULL
+				: cell_find(c, side_id);
 		struct value *found = &values[c->field];
 		const struct value known =
 			own && value_is_told(&own->now)
