@@ -245,28 +245,53 @@ int pg_capture_look_published(struct capture_handle *h, const PGresult *members,
 
 /* A table that is dropped or renamed during the start seems to have left the
  * publication. The next start finds out what happened, and loses no change. */
+static int check_table_exists(struct capture_handle *h, size_t i, struct err *e)
+{
+	const char *name = h->setup.tables[i].side->table;
+	struct schema_table now;
+	struct err why = {0};
+
+	if (h->schemas[i].is_dropped)
+		return 0;
+	arena_clear(&h->look_arena);
+	const int error =
+		pg_schema_read(&h->side, name, &h->look_arena, &now, &why);
+
+	if (error == ERR_NOTFOUND)
+		return err_set(
+			e, ERR_BUSY,
+			"table %s was dropped or renamed while its capture was starting",
+			name);
+	return error ? err_copy(e, &why) : 0;
+}
+
 static int check_tables_exist(struct capture_handle *h, struct err *e)
 {
-	for (size_t i = 0; i < h->setup.n_tables; i++) {
-		const char *name = h->setup.tables[i].side->table;
-		struct schema_table now;
-		struct err why = {0};
+	int error = 0;
 
-		if (h->schemas[i].is_dropped)
-			continue;
-		arena_clear(&h->look_arena);
-		const int error = pg_schema_read(&h->side, name, &h->look_arena,
-						 &now, &why);
+	for (size_t i = 0; i < h->setup.n_tables && !error; i++)
+		error = check_table_exists(h, i, e);
+	return error;
+}
 
-		if (error == ERR_NOTFOUND)
-			return err_set(
-				e, ERR_BUSY,
-				"table %s was dropped or renamed while its capture was starting",
-				name);
+/* An error that names a table pauses it, and the capture would then never
+ * report its rename or read its last changes. */
+static int publish_tables(struct capture_handle *h, struct err *e)
+{
+	const struct publication_spec spec = publication_of(h);
+	struct err why = {0};
+
+	if (!pg_publication_ensure(&h->side, &spec, &why))
+		return 0;
+	for (size_t i = 0; i < spec.n; i++) {
+		const int error = err_is_about(&why, spec.tables[i].path)
+					  ? check_table_exists(h, i, e)
+					  : 0;
+
 		if (error)
-			return err_copy(e, &why);
+			return error;
 	}
-	return 0;
+	return err_copy(e, &why);
 }
 
 /* Whether it is still the same history only its anchor tells, when the server
@@ -414,7 +439,6 @@ static int prepare_start(struct capture_handle *h, struct bytes position,
 static int begin_stream(struct capture_handle *h, bool has_position,
 			const struct stream_identity *now, struct err *e)
 {
-	const struct publication_spec spec = publication_of(h);
 	bool is_first = h->at.lsn == 0;
 	uint64_t from = 0;
 	int error = 0;
@@ -428,7 +452,7 @@ static int begin_stream(struct capture_handle *h, bool has_position,
 	if (!error)
 		error = pg_capture_note_dropped(h, e);
 	if (!error)
-		error = pg_publication_ensure(&h->side, &spec, e);
+		error = publish_tables(h, e);
 	if (!error && is_first) {
 		error = begin_first(h, now, e);
 		/* Behind a gap it goes on from now in any case. */

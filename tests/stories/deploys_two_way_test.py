@@ -374,6 +374,18 @@ class ReusedNames:
 class OnPostgres(RecreatedTables, RejectedVersions, ConvertedColumns, ReusedNames, TwoWayStory):
     server = Postgres
 
+    def test_renamed_while_another_table_is_published(self):
+        self.begin(NOTES)
+        # The rename commits together with the statement that publishes the new table.
+        self.a.sql(f"""CREATE FUNCTION migrate() RETURNS event_trigger LANGUAGE plpgsql
+                SECURITY DEFINER AS 'BEGIN ALTER TABLE IF EXISTS public.note RENAME TO memo; END';
+            CREATE EVENT TRIGGER migrate ON ddl_command_end WHEN TAG IN ('ALTER PUBLICATION')
+                EXECUTE FUNCTION migrate(); {SESSIONS}""")
+        wait_until(lambda: self.a.value("SELECT to_regclass('memo')"), "the rename")
+        self.a.sql("DROP FUNCTION migrate CASCADE; DELETE FROM memo WHERE id > 1")
+        self.expect_rows("memo", (1, "one", 1))
+        self.assertIn("public.note is renamed to public.memo on a", self.cluster.logs())
+
     def pass_changes(self):
         """After these, rewritten rows no longer count as changes that are yet to be captured."""
         for n, (side, other) in enumerate([(self.a, self.b), (self.b, self.a)] * 2, 10):
