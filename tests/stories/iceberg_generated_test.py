@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from harness import Postgres, main
 from harness.cluster import Cluster
 from harness.iceberg_story import IcebergStory
+from harness.search import installation
 from harness.story import SEED, wait_until
 
 LARGE = "(SELECT string_agg(md5(n::text), '') FROM generate_series(1, 400) n)"
@@ -145,8 +146,8 @@ class Generated(IcebergStory):
         self.assert_evaluated()
 
     def test_virtual_columns(self):
-        if self.version() < 180000:
-            self.skipTest("virtual columns need PostgreSQL 18")
+        server = type("Postgres18", (Postgres,), {"PREFIX": installation("postgres18").resolve()})
+        self.src = server(self).database(self.lake.namespace)
         self.src.sql("CREATE TABLE t (id int PRIMARY KEY, m int GENERATED ALWAYS AS (n + 1), n int);"
                      "INSERT INTO t (id, n) VALUES (0, 0)")
         self.start()
