@@ -238,6 +238,22 @@ static bool has_converted_column(const struct layout *next)
 	return false;
 }
 
+/* A replaced table is resynchronized after its new layout applies, which sends
+ * every row again. Consumers then keep no outdated values. */
+static void report_rewrite(struct capture_handle *h, size_t i,
+			   const struct layout *next)
+{
+	const struct position_table *at =
+		position_find(&h->at.tables, h->setup.tables[i].table->id);
+	const uint64_t old_id = h->tracker.tables[i].layout.relation.id;
+	/* An ID of 0 is unknown. */
+	const bool is_replaced =
+		old_id && next->relation.id && old_id != next->relation.id;
+
+	if (!is_replaced || !at || at->resync != POSITION_RESYNCING)
+		capture_report_rewrite(&h->setup, i);
+}
+
 void pg_capture_advance(struct capture_handle *h, size_t i, struct layout *next)
 {
 	const struct layout *was = &h->tracker.tables[i].layout;
@@ -262,7 +278,7 @@ void pg_capture_advance(struct capture_handle *h, size_t i, struct layout *next)
 	    has_new_expression(next))
 		resynchronize(h, i);
 	if (has_converted_column(next))
-		capture_report_rewrite(&h->setup, i);
+		report_rewrite(h, i, next);
 	tracker_advance(&h->tracker, i, next);
 	pg_relation_follow_layout(&h->relations, &h->tracker, i);
 }
@@ -354,7 +370,7 @@ static void apply_catalog(struct capture_handle *h, size_t i)
 	if (is_rewritten(h, i, &next)) {
 		resynchronize(h, i);
 		if (keeps_all_types(&next))
-			capture_report_rewrite(&h->setup, i);
+			report_rewrite(h, i, &next);
 	}
 	pg_capture_advance(h, i, &next);
 }
