@@ -31,6 +31,23 @@ static uint64_t count_trailing(const struct log_bounds *bounds)
 	return fitting == 0 ? 1 : smaller(fitting, LIMIT_RAFT_TRAILING_MIN);
 }
 
+/* The trailing entries normally end at safe_index. If that is far back, they
+ * can be much larger than the average, and would fill the log although no
+ * backlog includes them. A log that is short of space therefore counts the
+ * entries after safe_index too. */
+static uint64_t count_kept(const struct log_bounds *bounds, uint64_t safe_index)
+{
+	const struct store_usage log = {.used = bounds->bytes_used,
+					.quota = bounds->bytes_max};
+	const uint64_t trailing = count_trailing(bounds);
+	const uint64_t n_after =
+		bounds->last_index - smaller(safe_index, bounds->last_index);
+
+	if (!store_reaches(log, LIMIT_BULK_LOG_PERCENT))
+		return trailing;
+	return n_after < trailing ? trailing - n_after : 1;
+}
+
 uint64_t retention_target(const struct log_bounds *bounds, uint64_t safe_index)
 {
 	size_t half = bounds->bytes_max / 2;
@@ -38,7 +55,7 @@ uint64_t retention_target(const struct log_bounds *bounds, uint64_t safe_index)
 
 	if (bounds->bytes_used <= half || last < first)
 		return 0;
-	uint64_t kept = count_trailing(bounds);
+	uint64_t kept = count_kept(bounds, safe_index);
 	if (safe_index < first + kept)
 		return 0;
 	/* As many as the excess would be at the average size; the next look

@@ -33,7 +33,7 @@ static void test_excess_goes_by_average_size(void **state)
 
 static void test_what_is_not_applied_stays(void **state)
 {
-	struct log_bounds b = bounds(1001, 2000, 1000);
+	struct log_bounds b = bounds(1001, 2000, 740);
 
 	assert_int_equal(retention_target(&b, 1200),
 			 1200 - LIMIT_RAFT_TRAILING_MIN);
@@ -95,7 +95,7 @@ static void test_way_down_gets_through_and_changes_do_not(void **state)
 /* Nothing that an apply task has still to read: its index is the safe one. */
 static void test_slowest_reader_keeps_the_log(void **state)
 {
-	struct log_bounds b = bounds(1001, 9000, 1000);
+	struct log_bounds b = bounds(1001, 9000, 740);
 
 	assert_int_equal(retention_target(&b, 1000 + LIMIT_RAFT_TRAILING_MIN),
 			 0);
@@ -110,9 +110,20 @@ static void test_large_entries_leave_room(void **state)
 
 	/* 15 bytes each; an eighth of 1000 bytes holds 8. */
 	assert_int_equal(retention_target(&b, 60), 1 + 26);
-	assert_int_equal(retention_target(&b, 20), 20 - 8);
+	b.bytes_used = 740;
+	assert_int_equal(retention_target(&b, 20), 20 - 10);
 	b = bounds(1, 3, 960);
 	assert_int_equal(retention_target(&b, 3), 2);
+}
+
+/* The first 60 entries may be large and the others tiny, so the average says
+ * nothing about the space that the trailing ones take. */
+static void test_tight_log_keeps_only_the_backlog(void **state)
+{
+	struct log_bounds b = bounds(1, 1000, 750);
+
+	assert_int_equal(retention_target(&b, 60), 60 - 1);
+	assert_int_equal(retention_target(&b, 1), 0);
 }
 
 static void test_empty_log_has_nothing_to_forget(void **state)
@@ -131,6 +142,7 @@ int main(void)
 		cmocka_unit_test(test_way_down_gets_through_and_changes_do_not),
 		cmocka_unit_test(test_slowest_reader_keeps_the_log),
 		cmocka_unit_test(test_large_entries_leave_room),
+		cmocka_unit_test(test_tight_log_keeps_only_the_backlog),
 		cmocka_unit_test(test_empty_log_has_nothing_to_forget),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
