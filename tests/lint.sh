@@ -4,7 +4,7 @@
 # BUILD is a folder that was built, such as build/release. Without a FILE: every
 # .c file that is built there and that tests/lint.older does not name. --changed:
 # of these, the ones that differ from the commit in tests/lint.passed. Update that
-# file after a run on all files has passed.
+# file after either run has passed on a commit.
 set -eu
 build=$(cd "${1:?usage: sh tests/lint.sh BUILD [FILE...]}" && pwd)
 shift
