@@ -270,8 +270,11 @@ class Kafka(KafkaStory, LimitStory):
         def producer_epoch():
             """The broker raises it whenever the task connects."""
             return max(int.from_bytes(record.value[10:12], "big")
-                       for record in self.broker.read("__transaction_state"))
+                       for record in self.broker.read("__transaction_state")
+                       if record.key not in earlier_ids)
 
+        # The cases share the broker, which keeps the transactional IDs of their clusters.
+        earlier_ids = {record.key for record in self.broker.read("__transaction_state")}
         sent = []
         self.start(routes={"expression": "'tenant.' .. row.tenant"})
         write(0, 1)
