@@ -42,7 +42,9 @@ class Columns(LimitStory):
         self.wait_same(a, b, [1, 2, 3, 4])
 
         self.cluster.kill("n1")
-        a.sql(f"UPDATE survey SET {first} = -1; DELETE FROM survey WHERE id = 2")
+        # An update of row 2 would be a conflict only if b's delete reached the log first.
+        a.sql(f"UPDATE survey SET {first} = -1 WHERE id <> 2;"
+              "DELETE FROM survey WHERE id = 2")
         b.sql(f"UPDATE survey SET {last} = -2 WHERE id <> 2;"
               "DELETE FROM survey WHERE id = 2")
         self.cluster.start("n1")
@@ -50,7 +52,9 @@ class Columns(LimitStory):
         self.assertEqual(a.sql(f"SELECT {first}, {last} FROM survey WHERE id = 3"),
                          [("-1" if merges else "3", "-2")])
         if not merges:
-            self.assertEqual(len(self.cluster.ctl("conflict", "list")["result"]), 3)
+            conflicts = self.cluster.ctl("conflict", "list")["result"]
+            self.assertCountEqual([(each["key"], each["kind"]) for each in conflicts],
+                                  [(f"id={key}", "update_update") for key in (1, 3, 4)])
         a.sql("DELETE FROM survey WHERE id = 1")
         b.sql("UPDATE survey SET id = 5 WHERE id = 4")
         self.wait_same(a, b, [3, 5])
