@@ -52,12 +52,19 @@ static int on_busy(void *ctx, int n_calls)
 	return 1;
 }
 
+/* This runs during long statements, and also before one is compiled, because
+ * SQLite reports no progress for that or for a short statement. */
+static void open_late_gate(struct db *db)
+{
+	if (sqlite_gate_is_late(&db->gate))
+		sqlite_gate_give(&db->gate);
+}
+
 static int on_progress(void *ctx)
 {
 	struct db *db = ctx;
 
-	if (sqlite_gate_is_late(&db->gate))
-		sqlite_gate_give(&db->gate);
+	open_late_gate(db);
 	return atomic_load(&db->is_interrupted) &&
 	       connector_now_us() > db->long_us;
 }
@@ -295,16 +302,23 @@ int sqlite_db_error(struct db *db, int rc, struct err *e)
 	return err_set(e, class_of(rc), "%s (sqlite %d)", text, rc);
 }
 
-int sqlite_db_exec(struct db *db, const char *sql, struct err *e)
+static int run_sql(struct db *db, const char *sql, struct err *e)
 {
 	int rc = sqlite3_exec(db->conn, sql, NULL, NULL, NULL);
 
 	return rc == SQLITE_OK ? 0 : sqlite_db_error(db, rc, e);
 }
 
+int sqlite_db_exec(struct db *db, const char *sql, struct err *e)
+{
+	open_late_gate(db);
+	return run_sql(db, sql, e);
+}
+
 int sqlite_db_prepare(struct db *db, const char *sql, sqlite3_stmt **out,
 		      struct err *e)
 {
+	open_late_gate(db);
 	int rc = sqlite3_prepare_v3(db->conn, sql, -1,
 				    SQLITE_PREPARE_PERSISTENT, out, NULL);
 
@@ -383,7 +397,7 @@ int sqlite_db_begin(struct db *db, struct err *e)
 	int rc = await_gate(db, e);
 
 	if (rc == 0)
-		rc = sqlite_db_exec(db, "BEGIN IMMEDIATE", e);
+		rc = run_sql(db, "BEGIN IMMEDIATE", e);
 	if (rc)
 		sqlite_gate_give(&db->gate);
 	return rc;
@@ -391,7 +405,7 @@ int sqlite_db_begin(struct db *db, struct err *e)
 
 int sqlite_db_commit(struct db *db, struct err *e)
 {
-	int rc = sqlite_db_exec(db, "COMMIT", e);
+	int rc = run_sql(db, "COMMIT", e);
 
 	if (rc)
 		return rc;

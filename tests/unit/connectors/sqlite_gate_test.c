@@ -128,6 +128,24 @@ static void test_gate_lets_in_before_the_end(void **state)
 	close_db(&f, &db);
 }
 
+static void test_gate_opens_between_short_statements(void **state)
+{
+	struct fixture f;
+	struct db db;
+	struct err e = {0};
+
+	open_db(&f, &db);
+	assert_int_equal(sqlite_db_begin(&db, &e), 0);
+	assert_true(db.gate.is_shut);
+	db.gate.shut_us -= 1000000; /* It began a second ago. */
+	assert_int_equal(sqlite_db_exec(&db, "UPDATE a SET n = 7", &e), 0);
+	assert_false(db.gate.is_shut);
+	assert_int_equal(fixture_number(&f, "SELECT n FROM a"), 0);
+	assert_int_equal(sqlite_db_commit(&db, &e), 0);
+	assert_int_equal(fixture_number(&f, "SELECT n FROM a"), 7);
+	close_db(&f, &db);
+}
+
 /* Shut in front of a writer that holds no lock for readers, it would keep all
  * others out for as long as that one writes, or for ever if it needs one. */
 static void test_gate_stays_open_beside_a_writer(void **state)
@@ -223,6 +241,7 @@ int main(void)
 		cmocka_unit_test(test_gate_lets_no_transaction_fail),
 		cmocka_unit_test(test_gate_waits_for_nobody_for_ever),
 		cmocka_unit_test(test_gate_lets_in_before_the_end),
+		cmocka_unit_test(test_gate_opens_between_short_statements),
 		cmocka_unit_test(test_gate_stays_open_beside_a_writer),
 		cmocka_unit_test(
 			test_gate_stays_open_behind_another_one_of_ours),
