@@ -3,16 +3,18 @@
 Every case ends by comparing both databases with the acknowledged commits.
 """
 
+import http.client
 import json
 import socket
 import ssl
 import subprocess
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from harness.containers import GATEWAY, Image, isolate, run
 from harness.databases import Postgres
-from harness.kubelet import Kubelet, environment
+from harness.kubelet import UNVERIFIED, Kubelet, environment, is_healthy
 from harness.kubernetes import CHART, Kubernetes
 from harness.story import BUILD, SOURCE, Story, main, wait_until
 
@@ -49,6 +51,32 @@ class Writer(threading.Thread):
                 for i in range(self.count)]
 
 
+class Probe(Story):
+    def connect(self, context):
+        """Returns the client's and the server's end of a TLS connection."""
+        near, far = socket.socketpair()
+        with ThreadPoolExecutor(1) as pool:
+            server = pool.submit(context.wrap_socket, far, server_side=True)
+            client = self.enterContext(UNVERIFIED.wrap_socket(near))
+            return client, self.enterContext(server.result())
+
+    def test_short_a_failed_probe_breaks_no_other_connection(self):
+        run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
+            "ec_paramgen_curve:P-256", "-nodes", "-keyout", "key", "-out",
+            "crt", "-subj", "/CN=pod", cwd=self.dir)
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(self.dir / "crt", self.dir / "key")
+        other, peer = self.connect(context)
+        peer.send(b"x")
+        other.recv(1)  # Reading the session tickets would clear the error.
+        probe = http.client.HTTPConnection("pod")
+        probe.sock, pod = self.connect(context)
+        pod.close()
+        self.assertFalse(is_healthy(probe, "/readyz"))
+        other.setblocking(False)
+        self.assertRaises(ssl.SSLWantReadError, other.recv, 1)
+
+
 class Chart(Story):
     def setUp(self):
         super().setUp()
@@ -78,6 +106,7 @@ class Chart(Story):
     # -- Helm ------------------------------------------------------------------
     def helm(self, *args, values=None):
         done = self.kube.helm(*args, values=values)
+        self.assertIsNone(self.kubelet.error)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
     def install(self, **values):

@@ -10,6 +10,7 @@ import tempfile
 import threading
 import time
 import traceback
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from .containers import GATEWAY, Container, Host, Network
@@ -40,6 +41,26 @@ def environment(pod, spec):
             part, key = path.split(".")
             env[item["name"]] = pod[part][key]
     return env, expand
+
+
+def is_healthy(connection, path):
+    """Sends one probe in a thread of its own, and closes the connection.
+
+    A failed TLS write leaves its error in OpenSSL's queue for the thread.
+    Python then raises it from the thread's next read on any other connection,
+    such as the one to the API server (CPython issue 148594).
+    """
+    def send():
+        try:
+            connection.request("GET", path)
+            return connection.getresponse().status == 200
+        except (OSError, http.client.HTTPException):
+            return False
+        finally:
+            connection.close()
+
+    with ThreadPoolExecutor(1) as pool:
+        return pool.submit(send).result()
 
 
 class Pod:
@@ -134,13 +155,7 @@ class Pod:
                                         context=UNVERIFIED)
             if get["scheme"] == "HTTPS" else
             http.client.HTTPConnection(self.host.address, port, timeout=2))
-        try:
-            connection.request("GET", get["path"])
-            return connection.getresponse().status == 200
-        except (OSError, http.client.HTTPException):
-            return False
-        finally:
-            connection.close()
+        return is_healthy(connection, get["path"])
 
     def _reap(self, code):
         self.container, self.is_ready = None, False
