@@ -337,7 +337,10 @@ class Chart(Story):
             units = spec.get("subject", {}).get("organizationalUnits", [])
             flags = ["-subj", "".join(f"/OU={unit}" for unit in units) +
                      f"/CN={spec['commonName']}"]
-            if not spec.get("isCA"):
+            if spec.get("isCA"):
+                flags += ["-addext", "keyUsage=critical,digitalSignature,"
+                          "keyEncipherment,keyCertSign"]
+            else:
                 flags += ["-CA", "synod-ca.crt", "-CAkey", "synod-ca.key",
                           "-addext", "basicConstraints=critical,CA:FALSE",
                           "-addext", "keyUsage=critical,digitalSignature",
