@@ -34,6 +34,10 @@ class Documents(Story):
     def status(self):
         return " ".join(self.cluster.run("status").stdout.split())
 
+    def notices(self):
+        """Returns all notices as text. `status` shows only the first one."""
+        return json.dumps(self.cluster.ctl("sync", "show", "s")["summary"].get("notices", []))
+
     def expect_rows(self, columns, rows):
         self.wait_equal(lambda: self.sql.sql(f"SELECT {columns} FROM t ORDER BY 1"), rows)
 
@@ -125,9 +129,12 @@ class Documents(Story):
         self.sql.sql("UPDATE t SET n = 6 WHERE code = 2")
         self.cluster.start("n1")
         document = wait_until(lambda: self.t.find_one({"n": 6}))
-        self.assertIn("unmapped fields", self.status())
+        # The apply task stores its notice before it writes. The capture task reports on its own.
+        self.assertIn("unmapped fields", self.notices())
+        wait_until(lambda: "had no pre-image" in self.notices(), "the notice of the capture task")
+        self.assertRegex(self.status(), r"pre-image.* \(sync show lists 1 more\)")
         self.cluster.ctl("sync", "acknowledge", "s")
-        wait_until(lambda: "unmapped fields" not in self.status(), "the notice to go")
+        self.wait_equal(self.notices, "[]", "the notices to go")
         return document
 
     def test_update_wins_against_delete(self):
@@ -143,7 +150,7 @@ class Documents(Story):
         self.open("CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 0)")
         self.start(f"{BOTH}, initial: {{ load: none }}")
         wait_until(lambda: self.sql.sql("UPDATE t SET n = n + 1 RETURNING n") and self.t.find_one(1))
-        self.assertNotIn("unmapped fields", self.status())
+        self.assertNotIn("unmapped fields", self.notices())
 
     def test_a_rule_clears_a_field_that_the_update_did_not_change(self):
         self.open("CREATE TABLE t (id int PRIMARY KEY, n int, email text);"
