@@ -184,6 +184,27 @@ class Queues(LimitStory):
         self.cluster.ctl("dlq", "discard", "--all", "--yes")
         self.wait_count(self.b, "orders", 2)
 
+    def test_short_rejected_large_transaction_is_not_a_loss(self):
+        a, b = Sqlite(self, "a"), Sqlite(self, "b")
+        for db, check in (a, ""), (b, " CHECK (total > 0)"):
+            db.sql("CREATE TABLE stock (id integer PRIMARY KEY);"
+                   f"CREATE TABLE orders (id integer PRIMARY KEY, total integer{check}, note blob)")
+        self.cluster = Cluster(self)
+        self.cluster.apply(definition({"a": a, "b": b},
+                                      s={**ONE_WAY, "tables": ["orders", "stock"]}))
+        a.sql("INSERT INTO stock VALUES (1)")
+        self.wait_count(b, "stock", 1)
+        a.sql(f"INSERT INTO orders SELECT i, -i, randomblob({MIB // 2 - 1024}) FROM {series(64)}")
+        a.sql("INSERT INTO stock VALUES (2)")
+        self.wait_count(b, "stock", 2)
+
+        # The repair of a real loss shows that the replica has been inspected.
+        b.sql("DELETE FROM stock")
+        self.wait_count(b, "stock", 2)
+        wait_until(lambda: "resynchroniz" not in self.cluster.run("status").stdout, "the repair")
+        self.assertNotIn("table orders", self.cluster.logs())
+        self.assertEqual(self.n_letters(), 64)
+
     def test_resolved_conflicts(self):
         def ids():
             done = self.cluster.run("conflict", "list", "--all", "-o", "name")

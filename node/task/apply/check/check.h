@@ -63,6 +63,8 @@ bool monitor_resynchronize(struct apply *a, size_t place, uint64_t index,
 void monitor_sending(struct apply *a, const struct apply_group *g);
 void monitor_written(struct apply *a, size_t n_rows);
 void monitor_rolled_back(struct apply *a, const struct apply_group *g);
+/* The group was rejected, so none of its rows is expected in the target. */
+void monitor_rejected(struct apply *a, const struct apply_group *g);
 
 /* -- write_count.c --------------------------------------------------------- */
 /* Counts the target's writes if that is due. Errors are the target's. */

@@ -430,6 +430,20 @@ void monitor_rolled_back(struct apply *a, const struct apply_group *g)
 	}
 }
 
+/* The earlier pieces of a large transaction may still commit, and must not make
+ * an anchor of a row that has become a dead letter. */
+void monitor_rejected(struct apply *a, const struct apply_group *g)
+{
+	struct monitor *x = &a->check->monitor;
+
+	for (size_t i = 0; x->is_on && i < g->n; i++) {
+		const size_t at = (size_t)(g->rows[i].table - a->tables.list);
+
+		if (at < x->n)
+			sample_end(&x->tables[at].sample, false);
+	}
+}
+
 /* -- inspecting ------------------------------------------------------------ */
 /* Checks the first and last key of a table whose stamp is unchanged. Returns
  * false if they could not be confirmed. */

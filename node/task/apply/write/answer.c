@@ -297,6 +297,8 @@ static struct write_result dispatch_answer(struct apply *a, int code,
 {
 	const size_t n = a->write->attempt.group.n;
 
+	if (code == ERR_DATA)
+		monitor_rejected(a, &a->write->attempt.group);
 	if (code == ERR_DATA && write_abandon_net_batch(a, rejects, e))
 		return write_reopens();
 	if (code == ERR_LIMIT && a->large.is_on &&
