@@ -338,11 +338,12 @@ class Queues(LimitStory):
                      "alerts": {"dlq_warn": 1, "dlq_crit": 2, "fire_after": "0s"}}))
         a.sql(f"INSERT INTO orders SELECT i, -i FROM {series(9999)}")
         self.wait_equal(self.n_letters, 9999)
-        a.sql("INSERT INTO refunds VALUES (1, -1), (2, -2)")
-        self.wait_equal(self.n_letters, 10_001)
+        a.sql("INSERT INTO refunds VALUES (1, -1)")
         wait_alert("the dead-letter queue has 1 change")
         self.assertNotIn("has 2 changes", self.cluster.run("events").stdout)
-        self.cluster.ctl("dlq", "discard", 1, "--yes")
+        # This is the first dead letter that is counted by a sample.
+        a.sql("INSERT INTO refunds VALUES (2, -2)")
+        self.wait_equal(self.n_letters, 10_001)
         wait_alert("the dead-letter queue has 2 changes")
 
     def test_rows_with_digests_in_a_backup(self):
