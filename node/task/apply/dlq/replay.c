@@ -1,10 +1,19 @@
 /* A replay is logged as one placeholder for each key. This file replaces it by
  * the changes that are queued under that key. */
+#include <stdlib.h>
+
 #include "base/advice.h"
 #include "base/check.h"
 #include "node/task/apply/dlq/internal.h"
 #include "node/task/apply/target/target.h"
 #include "proto/keyless.h"
+
+/* The changes of all chains that a group replays. */
+struct replayed_chains {
+	struct apply_row *rows;
+	size_t n, cap;
+	size_t *starts; /* of each chain in rows, followed by n */
+};
 
 /* Only a replay of each change has origins; a final state may merge several. */
 static bool has_origins(const struct apply *a, const struct apply_row *row)
@@ -33,19 +42,15 @@ static int read_letter(struct apply *a, struct value_reader *in,
 		       : event_load_origin(a, origin, row, e);
 }
 
-/* Inserts the *n changes of the list after the placeholder, which it
- * excludes. */
-static int expand_chain(struct apply *a, size_t at, struct bytes list,
-			size_t *n, struct err *e)
+/* Appends the changes of the list, which replace the placeholder at `at`. */
+static int decode_chain(struct apply *a, size_t at, struct bytes list,
+			struct replayed_chains *out, struct err *e)
 {
-	struct target_group *g = &a->group;
-	const struct apply_row stand_in = g->rows[at];
+	const struct apply_row stand_in = a->group.rows[at];
 	const struct row_notes held = apply_row_notes(&stand_in);
 	struct value_reader in = value_reader(list);
 
-	*n = 0;
-	g->is_excluded[at] = true;
-	while (in.at != in.end) {
+	for (uint32_t nth = 0; in.at != in.end; nth++) {
 		struct apply_row row = {.table = stand_in.table,
 					.revision = stand_in.revision};
 		const int rc = read_letter(a, &in, &row, e);
@@ -60,33 +65,29 @@ static int expand_chain(struct apply *a, size_t at, struct bytes list,
 		struct row_notes notes = apply_row_notes(&row);
 
 		notes.held_index = held.held_index;
-		notes.held_ordinal = held.held_ordinal + (uint32_t)*n;
+		notes.held_ordinal = held.held_ordinal + nth;
 		apply_row_set_notes(a, &row, &notes);
 		row.index = stand_in.index;
-		row.ordinal = stand_in.ordinal + (uint32_t)(*n)++;
+		row.ordinal = stand_in.ordinal + nth;
 		row.is_interposed = stand_in.is_interposed;
 		row.is_replay = stand_in.is_replay;
 		row.is_automatic = stand_in.is_automatic;
 		row.is_authority = stand_in.is_authority;
-		group_make_room(g, at + *n, 1);
-		g->rows[at + *n] = row;
-		g->is_excluded[at + *n] = false;
+		out->rows = mem_room(out->rows, out->n, &out->cap,
+				     sizeof *out->rows);
+		out->rows[out->n++] = row;
 	}
 	return 0;
 }
 
-int dlq_expand_replays(struct apply *a, struct err *e)
+static int read_replayed_chains(struct apply *a, struct replayed_chains *out,
+				struct err *e)
 {
 	struct value_buf changes = {0};
-	size_t shift = 0, n = 0;
 	int rc = 0;
 
-	CHECK(!dlq_is_pending(a));
-	if (a->dlq->letters.n_replays == 0)
-		return 0;
-	dlq_clear(a);
 	for (size_t i = 0; i < a->dlq->letters.n_replays && rc == 0; i++) {
-		size_t at = a->dlq->letters.replays[i] + shift;
+		const size_t at = a->dlq->letters.replays[i];
 		const struct apply_row *row = &a->group.rows[at];
 		struct ledger_place place =
 			apply_place(a, row, row->change.key);
@@ -99,14 +100,66 @@ int dlq_expand_replays(struct apply *a, struct err *e)
 				      keyless_is(row->table->table);
 		changes.len = 0;
 		a->ports->replay(a->ports->ctx, &place, &changes);
-		rc = expand_chain(a, at, value_buf_view(&changes), &n, e);
-		if (rc == 0)
-			dlq_check_inserted(a, at + 1, n);
-		shift += n;
+		rc = decode_chain(a, at, value_buf_view(&changes), out, e);
+		out->starts[i + 1] = out->n;
 	}
-	a->dlq->letters.n_replays = 0;
+	value_buf_free(&changes);
+	return rc;
+}
+
+/* Inserts each chain after its placeholder, which it excludes. It works from
+ * the end, so that each row of the group moves only once. */
+static void insert_chains(struct target_group *g, const struct dlq_entries *l,
+			  const struct replayed_chains *chains)
+{
+	size_t end = g->n;
+
+	group_make_room(g, end, chains->n);
+	for (size_t i = l->n_replays; i-- > 0;) {
+		const size_t at = l->replays[i] + 1;
+		const size_t first = chains->starts[i];
+		const size_t shift = chains->starts[i + 1];
+
+		while (end > at) {
+			end--;
+			g->rows[end + shift] = g->rows[end];
+			g->is_excluded[end + shift] = g->is_excluded[end];
+			g->attempts[end + shift] = g->attempts[end];
+		}
+		g->is_excluded[at - 1] = true;
+		for (size_t j = first; j < shift; j++) {
+			g->rows[at + j] = chains->rows[j];
+			g->is_excluded[at + j] = false;
+			g->attempts[at + j] = (struct row_attempts){0};
+		}
+		for (size_t j = 0; j < g->n_omitted; j++)
+			if (g->omitted[j] >= at)
+				g->omitted[j] += shift - first;
+	}
+}
+
+int dlq_expand_replays(struct apply *a, struct err *e)
+{
+	struct dlq_entries *l = &a->dlq->letters;
+
+	CHECK(!dlq_is_pending(a));
+	if (l->n_replays == 0)
+		return 0;
+	struct replayed_chains chains = {
+		.starts = mem_zero(l->n_replays + 1, sizeof *chains.starts)};
+
+	dlq_clear(a);
+	const int rc = read_replayed_chains(a, &chains, e);
+
+	if (rc == 0)
+		insert_chains(&a->group, l, &chains);
+	for (size_t i = 0; i < l->n_replays && rc == 0; i++)
+		dlq_check_inserted(a, l->replays[i] + 1 + chains.starts[i],
+				   chains.starts[i + 1] - chains.starts[i]);
+	l->n_replays = 0;
 	a->group.is_expanded = true;
 	dlq_queue_followers(a);
-	value_buf_free(&changes);
+	free(chains.rows);
+	free(chains.starts);
 	return rc;
 }
