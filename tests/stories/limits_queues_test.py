@@ -120,6 +120,10 @@ class Queues(LimitStory):
         self.insert(20_000, 300_000, total="-i")
         self.wait_full()
         self.a.sql("UPDATE orders SET total = id WHERE id > 10")
+        # One replay takes 10,000 rows, and each has its own deadline.
+        for count in range(10_000, 119_991, 10_000):
+            wait_until(lambda: int(self.b.value("SELECT count(*) FROM orders")) >= count,
+                       f"{count} rows in orders")
         self.wait_count(self.b, "orders WHERE total = id", 119_991)
         self.wait_equal(self.n_letters, 10)
 
