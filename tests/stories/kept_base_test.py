@@ -30,8 +30,8 @@ class KeptBase(Story):
                                      f"AND confirmed_flush_lsn >= '{lsn}'"), "the capture")
 
         # The ledger learns which version b had only after many later ones.
-        sender = int(wait_until(lambda: b.value(
-            "SELECT max(active_pid) FROM pg_replication_slots WHERE database = 'b'"), "b's capture"))
+        find_sender = "SELECT max(active_pid) FROM pg_replication_slots WHERE database = 'b'"
+        sender = int(wait_until(lambda: b.value(find_sender), "b's capture"))
         os.kill(sender, signal.SIGSTOP)
         try:
             increment_and_capture()
