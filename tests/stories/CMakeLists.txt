@@ -19,9 +19,9 @@ foreach(file ${stories})
   endif()
   set_property(TEST story.${name} APPEND PROPERTY LABELS ci)
 endforeach()
-# These replay hundreds of migrations or cases, so they start first.
-set_tests_properties(story.django_history story.features PROPERTIES
-  TIMEOUT 7200 COST 1000)
+# These run hundreds of migrations or cases, or fill a limit, so they start first.
+set_tests_properties(story.django_history story.features story.limits_queues
+  story.many_tables PROPERTIES TIMEOUT 7200 COST 1000)
 
 # The real schemas and applications on other versions of the servers.
 function(synod_moves_on server)
