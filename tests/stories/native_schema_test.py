@@ -5,6 +5,7 @@ import re
 import shutil
 import signal
 import subprocess
+import threading
 
 from harness import Mariadb, Postgres, SqlError, Sqlite, main
 from harness.cluster import SYNODCTL, SYNODD
@@ -293,6 +294,26 @@ class NativeSchema(ReplicateStory):
         self.finish_after(source, target, """DROP TABLE gone; ALTER TABLE item DROP ssn;
             DROP MATERIALIZED VIEW total; CREATE MATERIALIZED VIEW total AS SELECT 2 AS n""")
         self.assertEqual(target.value("TABLE total"), "2")
+
+    def test_tables_and_columns_that_are_dropped_during_the_cutover(self):
+        source, target = self.postgres_pair("""CREATE TABLE gone (id int PRIMARY KEY);
+            CREATE TABLE item (id serial PRIMARY KEY, ssn text)""")
+        is_asked_to_stop = threading.Event()
+
+        def write_and_migrate():
+            while not is_asked_to_stop.wait(0.05):
+                source.sql("INSERT INTO item (ssn) VALUES ('1')")
+            source.sql("""DROP TABLE gone; ALTER TABLE item DROP ssn;
+                INSERT INTO item DEFAULT VALUES""")
+
+        writer = threading.Thread(target=write_and_migrate)
+        writer.start()
+        self.addCleanup(writer.join)
+        self.addCleanup(is_asked_to_stop.set)
+        cutover = self.start(url(source), url(target), "--once", until="still being written")
+        is_asked_to_stop.set()
+        self.expect(cutover, "The target is ready")
+        self.assertEqual(dump(target), dump(source))
 
     def test_copied_tables_that_are_altered_while_rows_stream(self):
         server = Mariadb(self)

@@ -332,13 +332,24 @@ static int copy_when_quiet(struct final_copy *f)
 	return rc;
 }
 
-/* A backlog may outlast the cutover's own wait, and Ctrl-C ends that too. */
+/* A backlog may outlast the cutover's own wait, and Ctrl-C ends that too. The
+ * capture may also have reported a drop since the command caught up. Following
+ * it changes the target, which must then be verified again. */
+static bool must_repeat_cutover(struct replicate *r, const struct cutover *x,
+				int rc)
+{
+	return rc ? rc == EXIT_PENDING && !x->stop.is_asked
+		  : surplus_approve_drop(r);
+}
+
 static int cut_over_when_quiet(struct replicate *r, struct cutover *x)
 {
 	int rc = 0;
 
-	while (rc == 0 && (rc = sync_cutover_run(x)) == EXIT_PENDING &&
-	       !x->stop.is_asked) {
+	while (rc == 0) {
+		rc = sync_cutover_run(x);
+		if (!must_repeat_cutover(r, x, rc))
+			break;
 		r->c->failure = (struct ctl_failure){0};
 		x->body.quiet_from = 0;
 		rc = replicate_catch_up(r);
