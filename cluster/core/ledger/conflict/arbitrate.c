@@ -473,8 +473,9 @@ static void report_unknown_base(const struct ledger_turn *t)
 
 	(void)loss_raise(
 		t->w, &loss,
-		"a counter may lack increments, because a side updated a row in a version "
-		"that was no longer known; the conflict journal has both rows");
+		"a counter may lack increments, "
+		"because a side updated a row in a version that was no longer known; "
+		"the conflict journal has both rows");
 }
 
 /* Lets the delete win if an operator removed the row to resolve a unique
