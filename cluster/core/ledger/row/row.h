@@ -182,7 +182,8 @@ uint64_t row_forgo(struct ledger_row *r, uint32_t connection_id, uint64_t upto);
  */
 void row_remember(struct ledger_row *r, const struct row_old *old);
 /* The same, but when a version has to be forgotten for it, a connection that
- * gets that one later has an unknown version instead of an earlier one. */
+ * gets that one later has an unknown version instead of an earlier one. In a
+ * row with an archive, both functions move that version there. */
 void row_remember_exactly(struct ledger_row *r, const struct row_old *old);
 /* Forgets all earlier versions. */
 void row_forget_olds(struct ledger_row *r);
