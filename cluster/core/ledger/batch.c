@@ -8,6 +8,7 @@
 #include "cluster/core/delivery/activity.h"
 #include "cluster/core/delivery/write_gate.h"
 #include "cluster/core/ledger/backfill/inner.h"
+#include "cluster/core/ledger/conflict/ancestor.h"
 #include "cluster/core/ledger/conflict/forwarded.h"
 #include "cluster/core/ledger/erasure/inner.h"
 #include "cluster/core/ledger/foreign_echo.h"
@@ -265,7 +266,7 @@ static void take_versioned(struct ledger_turn *t, uint32_t source_id,
 		backfill_prepare(t, r, &claim);
 	const uint32_t creator_id = backfill_find_creator(t, r, &claim);
 
-	arbitration_complete(t, r, &claim);
+	ancestor_complete(t, r, &claim);
 	struct change widened;
 	if (uncaptured_is_possible(t, source_id) &&
 	    take_uncaptured(t, r, &claim, &widened))

@@ -225,26 +225,9 @@ connection_set verdict_audience(const struct ledger_turn *t,
 /* Resolves and journals a conflict, and delivers the result. */
 void arbitration_head(struct ledger_turn *t, struct ledger_row *r,
 		      const struct ledger_claim *c);
-/* Updates credits and earlier versions for a winning candidate. Call it before
- * the row changes, because it reads the previous winner. */
-void arbitration_follow(struct ledger_turn *t, struct ledger_row *r,
-			const struct ledger_claim *c);
-/* Fills the values that a claim lacks if the row is at rest and its base is
- * kept, so that a concurrent change can be merged with it. */
-void arbitration_complete(struct ledger_turn *t, struct ledger_row *r,
-			  struct ledger_claim *c);
-/* May the winning version have values from the base that its delivery lacks? */
-bool arbitration_may_be_completed(const struct ledger_turn *t,
-				  const struct ledger_row *r);
 /* Had the claim's maker no such row before? */
 bool arbitration_is_insert(const struct ledger_turn *t,
 			   const struct ledger_claim *c);
-/* Returns the row's credits after a script's answer. Values taken from b are
- * credited to b, and computed values to no side. */
-struct bytes arbitration_credit_answer(struct ledger_turn *t,
-				       const struct ledger_row *r,
-				       const struct ledger_version *b,
-				       struct bytes answer);
 /* Returns true if even equal rows conflict, because the table has a counter or
  * a script's answer is pending. */
 bool arbitration_is_sum(struct ledger_turn *t, const struct ledger_row *r,

@@ -5,14 +5,13 @@
  * A merged row is a new version that no side has yet, so it is sent to all
  * sides. A change that a side makes before the merged row arrives is merged in
  * the same way. It is journaled only if a field was contested, or if that side
- * had not seen all versions that went into the merge. row/credits.h tracks the
- * last writer of each field. */
-#include <string.h>
-
-#include "base/check.h"
+ * had not seen all versions that went into the merge. attribution.h tracks the
+ * last writer of each field, and ancestor.h the base of a merge. */
 #include "cluster/core/alerts/loss.h"
 #include "cluster/core/definitions/definition.h"
 #include "cluster/core/ledger/backfill/inner.h"
+#include "cluster/core/ledger/conflict/ancestor.h"
+#include "cluster/core/ledger/conflict/attribution.h"
 #include "cluster/core/ledger/conflict/merge.h"
 #include "cluster/core/ledger/conflict/migrated.h"
 #include "cluster/core/ledger/internal.h"
@@ -21,298 +20,8 @@
 #include "cluster/core/ledger/row/credits.h"
 #include "cluster/core/ledger/row/image.h"
 #include "cluster/core/ledger/row_filter/part.h"
-#include "proto/change_view.h"
 #include "proto/counter.h"
 #include "proto/level.h"
-#include "proto/value_scan.h"
-
-static bool is_merging(const struct ledger_turn *t)
-{
-	return t->table->is_two_way && !policy_of(t->table)->is_whole;
-}
-
-/* Are some of the table's updates merged against the rows of `base: keep`? */
-static bool merges_by_kept_base(const struct ledger_turn *t)
-{
-	return t->w->level >= LEVEL_DEPLOYS && t->table->sync->keeps_base &&
-	       t->table->silent && is_merging(t);
-}
-
-/* -- what a claim was made from -------------------------------------------- */
-/* Returns the row that the candidate was derived from, or empty if unknown. */
-static struct bytes base_of(struct ledger_turn *t, const struct ledger_row *r,
-			    const struct ledger_claim *c)
-{
-	connection_set bit = maker_bit(c->maker);
-
-	if (!c->told || c->is_read || c->told->is_insert ||
-	    image_is_delete(c->image))
-		return (struct bytes){0};
-	if (c->told->has_before)
-		return change_base(c->told, &t->m->arena);
-	if (r->is_known && (r->has & bit))
-		return image_is_row(r->image) ? r->image : (struct bytes){0};
-	/* Other sides have versions on record for gap/uncaptured.h alone. */
-	if (t->w->level >= LEVEL_UNCAPTURED && !(t->table->silent & bit))
-		return (struct bytes){0};
-	for (size_t i = 0; i < r->n_olds; i++)
-		if (r->olds[i].mask & bit)
-			return t->w->level < LEVEL_UNCAPTURED ||
-					       image_is_row(r->olds[i].image)
-				       ? r->olds[i].image
-				       : (struct bytes){0};
-	return (struct bytes){0};
-}
-
-/* A whole row may have absent values, whose base must not be forgotten. */
-static struct bytes base_to_complete(struct ledger_turn *t,
-				     const struct ledger_row *r,
-				     const struct ledger_claim *c)
-{
-	if (c->told->op == CHANGE_PATCH && !c->told->has_before)
-		return base_of(t, r, c);
-	if (c->told->op == CHANGE_PUT && r->n_olds &&
-	    absent_gainers(t, r->olds[0].image, c->image))
-		return r->olds[0].image;
-	return (struct bytes){0};
-}
-
-void arbitration_complete(struct ledger_turn *t, struct ledger_row *r,
-			  struct ledger_claim *c)
-{
-	if (t->w->level < LEVEL_PATCH_MERGE || r->is_known ||
-	    !t->table->sync->keeps_base || !is_merging(t))
-		return;
-	const struct bytes base = base_to_complete(t, r, c);
-	struct value_buf buf = {0};
-
-	if (base.len == 0 || !image_is_row(base))
-		return;
-	const struct bytes whole = absent_overlay(
-		t, &buf, backfill_hide_undecided(t, r, base), c->image);
-
-	c->image = (struct bytes){
-		arena_copy(&t->m->arena, whole.data, whole.len), whole.len};
-	value_buf_free(&buf);
-}
-
-bool arbitration_may_be_completed(const struct ledger_turn *t,
-				  const struct ledger_row *r)
-{
-	if (t->w->level < LEVEL_COMPLETE_LOG || !t->table->sync->keeps_base ||
-	    !is_merging(t) || !r->maker || r->is_read ||
-	    !image_is_row(r->image))
-		return false;
-	const Synod__Definition__Side *side = catalog_side(t->table, r->maker);
-
-	for (size_t i = 0; i < t->table->table->n_fields; i++)
-		if (!(absent_sides_with(t->table->table, i) &
-		      catalog_bit(r->maker)))
-			return true;
-	/* It may have gained a column since. */
-	return !side || side->n_altered;
-}
-
-/* -- credits -------------------------------------------------------------- */
-static struct credit *find_credit(struct credits *m, uint32_t field)
-{
-	for (size_t i = 0; i < m->n; i++)
-		if (m->list[i].field == field)
-			return &m->list[i];
-	return NULL;
-}
-
-/* Records that the candidate wrote the field. A descendant's timestamp is
- * raised above its ancestor's, so that a slow clock cannot reverse their
- * order. */
-static void set_credit(struct credits *m, uint32_t field,
-		       const struct ledger_claim *c, bool is_descendant)
-{
-	struct credit *credit = find_credit(m, field);
-	int64_t was = credit ? credit->stamp_us : m->rest.stamp_us;
-	int64_t now = c->stamp_us;
-
-	if (is_descendant && now != POLICY_NO_STAMP && now <= was)
-		now = was + 1;
-	if (!credit)
-		credit = &m->list[m->n++];
-	*credit = (struct credit){field, c->maker, now};
-}
-
-/* Forgets the contributors to a merged row, which the candidate supersedes. */
-static void drop_shares(struct credits *m)
-{
-	size_t n = 0;
-
-	for (size_t i = 0; i < m->n; i++)
-		if (m->list[i].field != CREDIT_SHARE)
-			m->list[n++] = m->list[i];
-	m->n = n;
-}
-
-/* Credits the candidate with each field in which it differs from its base. */
-static struct bytes credit_claim(struct ledger_turn *t,
-				 const struct ledger_row *r,
-				 const struct ledger_claim *c,
-				 struct bytes base)
-{
-	bool is_descendant = r->is_known && (r->has & maker_bit(c->maker));
-	const struct change was = image_decode(base),
-			    now = image_decode(c->image);
-	struct credits m;
-
-	uint32_t n = now.n_values < was.n_values ? now.n_values : was.n_values;
-	struct value_reader a = value_reader(was.values);
-	struct value_reader b = value_reader(now.values);
-	credits_read(t, r, n, &m);
-	drop_shares(&m);
-	for (uint32_t i = 0; i < n; i++) {
-		const struct bytes x = value_take_encoded(&a);
-		const struct bytes y = value_take_encoded(&b);
-
-		CHECK(x.len && y.len);
-		if (!value_encoded_is_told(x) || !value_encoded_is_told(y) ||
-		    (x.len == y.len && memcmp(x.data, y.data, x.len) == 0))
-			continue;
-		set_credit(&m, i, c, is_descendant);
-	}
-	return credits_write(t, &m);
-}
-
-static struct value *values_of_image(struct ledger_turn *t, struct bytes image,
-				     uint32_t n)
-{
-	const struct change c = image_decode(image);
-	struct value *values = arena_alloc(
-		&t->m->arena, (c.n_values + n + 1) * sizeof *values);
-
-	CHECK(!change_values(&c, values));
-	for (uint32_t i = c.n_values; i < n; i++)
-		values[i] = (struct value){.state = VALUE_ABSENT};
-	return values;
-}
-
-struct bytes arbitration_credit_answer(struct ledger_turn *t,
-				       const struct ledger_row *r,
-				       const struct ledger_version *b,
-				       struct bytes answer)
-{
-	const uint32_t n = image_decode(answer).n_values;
-	const struct value *said = values_of_image(t, answer, n);
-	const struct value *head = values_of_image(t, r->image, n);
-	const struct value *came = values_of_image(t, b->change, n);
-	const struct ledger_claim of_b = {.maker = b->connection_id,
-					  .stamp_us = b->stamp_us};
-	const struct ledger_claim of_none = {.stamp_us = t->time_us};
-	struct credits m;
-
-	credits_read(t, r, n, &m);
-	drop_shares(&m);
-	for (uint32_t i = 0; i < n; i++)
-		if (value_is_told(&said[i]) && !value_equal(&said[i], &head[i]))
-			set_credit(&m, i,
-				   value_equal(&said[i], &came[i]) ? &of_b
-								   : &of_none,
-				   false);
-	return credits_write(t, &m);
-}
-
-/* -- the head changes ------------------------------------------------------ */
-/* Saves the winning version as an earlier one. This must precede its
- * replacement, which also resets the set of sides that have it. */
-static void remember_head(const struct ledger_turn *t, struct ledger_row *r,
-			  connection_set successor)
-{
-	const connection_set tracked = uncaptured_tracked(t);
-	const struct row_old old = {
-		r->index, r->has & (t->table->silent | tracked) & ~successor,
-		r->image};
-
-	r->has_archive |= r->is_known && merges_by_kept_base(t);
-	if (r->is_known && tracked)
-		row_remember_exactly(r, &old);
-	else if (r->is_known && is_merging(t) && t->table->silent &&
-		 image_is_row(r->image))
-		row_remember(r, &old);
-}
-
-struct bytes arbitration_credit_change(struct ledger_turn *t,
-				       const struct ledger_row *r,
-				       const struct ledger_claim *c)
-{
-	const struct bytes base = base_of(t, r, c);
-
-	return base.len ? credit_claim(t, r, c, base) : base;
-}
-
-void arbitration_follow(struct ledger_turn *t, struct ledger_row *r,
-			const struct ledger_claim *c)
-{
-	const connection_set bit = maker_bit(c->maker);
-	struct bytes base = {0}, credits = {0};
-
-	if (is_merging(t)) {
-		base = base_of(t, r, c);
-		if (base.len && !stranger_is(t, r, c, base))
-			credits = credit_claim(t, r, c, base);
-		r->credits = stranger_carry(t, r, c, credits);
-	}
-	uncaptured_track(t, r, c, base);
-	remember_head(t, r, bit);
-	if (is_merging(t) || t->w->level >= LEVEL_UNCAPTURED)
-		row_remember(r, &(struct row_old){.mask = bit});
-}
-
-/* Remembers the row that the candidate's origin has instead of the winner. */
-static void remember_claim(struct ledger_turn *t, struct ledger_row *r,
-			   const struct ledger_claim *c, struct bytes base)
-{
-	const bool is_of_all = t->w->level >= LEVEL_UNCAPTURED;
-	struct row_old own = {ROW_OWN, maker_bit(c->maker), c->image};
-	struct value_buf buf = {0};
-
-	if (!is_of_all && !(is_merging(t) && (t->table->silent & own.mask)))
-		return;
-	if (!image_is_whole(own.image) && base.len) {
-		const struct bytes whole =
-			absent_overlay(t, &buf, base, own.image);
-
-		own.image = (struct bytes){
-			arena_copy(&t->m->arena, whole.data, whole.len),
-			whole.len};
-	}
-	value_buf_free(&buf);
-	if (is_of_all ? !image_is_whole(own.image) : !image_is_row(own.image))
-		own.image = (struct bytes){0};
-	if (uncaptured_tracked(t))
-		row_remember_exactly(r, &own);
-	else
-		row_remember(r, &own);
-}
-
-/* Credits each field of a merged row to the version that supplied it. */
-static struct bytes credit_both(struct ledger_turn *t,
-				const struct ledger_row *r,
-				const struct ledger_claim *c,
-				const struct merge_outcome *out)
-{
-	struct credits m;
-
-	credits_read(t, r, out->n_choices + 2, &m);
-	for (size_t i = 0; i < out->n_choices; i++) {
-		const struct ledger_choice *choice = &out->choices[i];
-		if (choice->from != LEDGER_A)
-			set_credit(&m, choice->field, c, false);
-	}
-	if (t->w->level >= LEVEL_SHARES) {
-		if (!find_credit(&m, CREDIT_SHARE))
-			credits_set(&m, &(struct credit){CREDIT_SHARE, r->maker,
-							 r->stamp_us});
-		credits_set(&m, &(struct credit){CREDIT_SHARE, c->maker,
-						 c->stamp_us});
-	}
-	return credits_write(t, &m);
-}
 
 /* Makes the merged row the winner. No side has it yet, so all receive it. */
 static void crown_both(struct ledger_turn *t, struct ledger_row *r,
@@ -324,7 +33,7 @@ static void crown_both(struct ledger_turn *t, struct ledger_row *r,
 				    .image = out->result};
 	uint32_t maker = out->verdict.is_a_winner ? r->maker : c->maker;
 	struct bytes credits =
-		stranger_carry(t, r, &both, credit_both(t, r, c, out));
+		stranger_carry(t, r, &both, attribution_of_merge(t, r, c, out));
 	struct vvec vector;
 
 	vvec_copy(&vector, &r->vector);
@@ -334,7 +43,6 @@ static void crown_both(struct ledger_turn *t, struct ledger_row *r,
 	r->credits = credits;
 }
 
-/* -- conflicts ------------------------------------------------------------- */
 /* Builds the candidate's version vector from the versions that its origin is
  * known to have seen, and the candidate itself. */
 static void claim_vector(const struct ledger_turn *t,
@@ -430,9 +138,9 @@ static struct descent descent_of(struct ledger_turn *t,
 {
 	struct descent d = {.is_insert = arbitration_is_insert(t, c)};
 
-	if (!is_merging(t))
+	if (!ancestor_is_needed(t))
 		return d;
-	d.base = base_of(t, r, c);
+	d.base = ancestor_of(t, r, c);
 	if (d.base.len && stranger_is(t, r, c, d.base))
 		d = (struct descent){.is_insert = true};
 	d.is_unmet = d.is_insert && t->w->level >= LEVEL_SITES;
@@ -454,7 +162,7 @@ bool arbitration_lacks_counter_base(struct ledger_turn *t,
 				    const struct ledger_row *r,
 				    const struct ledger_claim *c)
 {
-	if (!merges_by_kept_base(t) || !c->told || c->told->has_before ||
+	if (!ancestor_is_kept(t) || !c->told || c->told->has_before ||
 	    !r->is_known || (r->has & maker_bit(c->maker)) || r->is_read ||
 	    image_is_delete(r->image) || image_is_delete(c->image) ||
 	    arbitration_is_insert(t, c))
@@ -640,7 +348,7 @@ void arbitration_head(struct ledger_turn *t, struct ledger_row *r,
 	else
 		verdict_crown(t, r, c, verdict_audience(t, r, c));
 	if (!(r->has & maker_bit(c->maker)))
-		remember_claim(t, r, c, base);
+		ancestor_remember_loser(t, r, c, base);
 }
 
 bool arbitration_is_sum(struct ledger_turn *t, const struct ledger_row *r,

@@ -17,6 +17,8 @@
 
 #include "base/check.h"
 #include "cluster/core/ledger/backfill/inner.h"
+#include "cluster/core/ledger/conflict/ancestor.h"
+#include "cluster/core/ledger/conflict/attribution.h"
 #include "cluster/core/ledger/conflict/forwarded.h"
 #include "cluster/core/ledger/conflict/initial.h"
 #include "cluster/core/ledger/conflict/migrated.h"
@@ -149,6 +151,20 @@ static void note_overwriting_load(const struct ledger_turn *t,
 		row_forget_reads(r);
 }
 
+/* Updates credits and earlier versions for a winning candidate. Call it before
+ * the row changes, because it reads the previous winner. */
+static void note_descent(struct ledger_turn *t, struct ledger_row *r,
+			 const struct ledger_claim *c)
+{
+	struct bytes base = {0};
+
+	if (ancestor_is_needed(t)) {
+		base = ancestor_of(t, r, c);
+		attribution_follow(t, r, c, base);
+	}
+	ancestor_follow(t, r, c, base);
+}
+
 void verdict_crown(struct ledger_turn *t, struct ledger_row *r,
 		   const struct ledger_claim *c, connection_set mask)
 {
@@ -156,7 +172,7 @@ void verdict_crown(struct ledger_turn *t, struct ledger_row *r,
 	connection_set bit = maker_bit(c->maker);
 
 	note_overwriting_load(t, r);
-	arbitration_follow(t, r, c);
+	note_descent(t, r, c);
 	if (r->is_known)
 		image = absent_overlay(t, &t->m->merged, r->image, image);
 	/* The origin lacks the new winner if that was completed from a version
@@ -267,7 +283,7 @@ static connection_set who_lacks_head(const struct ledger_turn *t,
 
 	if (is_target(t, c->maker) && !(r->has & maker_bit(c->maker)) &&
 	    (may_outlive(r, c) || !row_last(r, c->maker) ||
-	     arbitration_may_be_completed(t, r)))
+	     ancestor_may_have_completed(t, r)))
 		mask |= maker_bit(c->maker);
 	return mask;
 }

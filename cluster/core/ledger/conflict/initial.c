@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cluster/core/ledger/conflict/attribution.h"
 #include "cluster/core/ledger/conflict/merge.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/row/credits.h"
@@ -468,7 +469,7 @@ bool initial_merge_change(struct ledger_turn *t, struct ledger_row *r,
 		return merge_columns(&m);
 	if (m.before || !c->told->has_before)
 		m.own = find_own_row(r, c);
-	if (merge_keeping_credits(&m, arbitration_credit_change(t, r, c)))
+	if (merge_keeping_credits(&m, attribution_of_change(t, r, c)))
 		return true;
 	if (m.erases_value && !m.own.len)
 		record_conflict(&m, c->image);

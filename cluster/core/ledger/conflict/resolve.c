@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cluster/core/ledger/conflict/attribution.h"
 #include "cluster/core/ledger/conflict/question.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/row/credits.h"
@@ -266,7 +267,7 @@ static bool write_answer(struct resolution *r, struct ledger_row *row)
 	if (has_values(row, r->image))
 		return true;
 	const struct bytes credits =
-		arbitration_credit_answer(&r->turn, row, &r->j.c.b, r->image);
+		attribution_of_answer(&r->turn, row, &r->j.c.b, r->image);
 	crown_choice(r, row);
 	row->credits = credits;
 	return true;

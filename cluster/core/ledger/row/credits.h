@@ -55,13 +55,6 @@ void credits_set(struct credits *m, const struct credit *credit);
 /* Like credits_set(), but updates the credits in the row. */
 void credits_add(struct ledger_turn *t, struct ledger_row *r,
 		 const struct credit *credit);
-/*
- * conflict/arbitrate.c: the row's credits with those of the fields that the
- * candidate has written. Empty if these are unknown.
- */
-struct bytes arbitration_credit_change(struct ledger_turn *t,
-				       const struct ledger_row *r,
-				       const struct ledger_claim *c);
 
 /* -- conflict/concurrent_insert.c: other rows with the same key ------------ */
 /*

@@ -125,7 +125,7 @@ struct ledger_row {
 	struct bytes archive;           /* versions before the olds */
 	bool is_insert, is_key_changed; /* flags of the head's change */
 	bool is_uncaptured;             /* the head: gap/uncaptured.h */
-	struct bytes credits; /* of the head's fields: conflict/arbitrate.c */
+	struct bytes credits; /* of the head's fields: row/credits.h */
 	struct bytes image;   /* of the head: one change */
 	struct value_buf buf; /* the record as it was loaded */
 	struct arena arena;   /* for images, until the next load */
