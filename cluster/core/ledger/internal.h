@@ -204,11 +204,6 @@ void verdict_send(struct ledger_turn *t, struct ledger_row *r,
 		  connection_set mask);
 void verdict_resend(struct ledger_turn *t, struct ledger_row *r,
 		    connection_set mask);
-/* Resolves two rows that were read. The caller must deliver the winner, unless
- * the result is a merged row. */
-enum initial_winner { INITIAL_HEAD, INITIAL_CLAIM, INITIAL_MERGED };
-enum initial_winner verdict_initial(struct ledger_turn *t, struct ledger_row *r,
-				    const struct ledger_claim *c);
 
 /* Returns the timestamp that the candidate gets if it wins. */
 int64_t verdict_stamp(const struct ledger_turn *t, const struct ledger_row *r,

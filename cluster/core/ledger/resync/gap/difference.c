@@ -6,6 +6,7 @@
 #include "cluster/core/alerts/loss.h"
 #include "cluster/core/ledger/backfill/inner.h"
 #include "cluster/core/ledger/conflict/initial.h"
+#include "cluster/core/ledger/conflict/ranking.h"
 #include "cluster/core/ledger/erasure/erasure.h"
 #include "cluster/core/ledger/resync/gap/rewound.h"
 #include "cluster/core/ledger/resync/gap/uncaptured.h"
@@ -218,7 +219,7 @@ static void decide_difference(struct ledger_turn *t, uint32_t target_id,
 		turn_save(t, r);
 		return;
 	}
-	const enum initial_winner winner = verdict_initial(t, r, &claim);
+	const enum initial_winner winner = ranking_choose(t, r, &claim);
 
 	if (winner == INITIAL_HEAD) {
 		row_note(r, ROW_LACKS, bit);
