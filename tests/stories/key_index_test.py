@@ -154,6 +154,8 @@ syncs:
 
         self.wait_equal(lambda: self.consumer.deleted("item"), ["k1", "k2"])
         self.assertEqual(self.notices(), [])
+        self.assertNotRegex(self.cluster.logs(),
+                            r"not re-sent to \w+\b(?! unless the table was replaced)")
 
     def test_tables_that_no_index_can_serve_raise_a_notice(self):
         self.create(Postgres(self).database("src"))

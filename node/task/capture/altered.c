@@ -15,6 +15,8 @@
 /* A source may find one ALTER again with each statement in front of it. */
 enum { TELL_AGAIN_US = 10 * 1000 * 1000 };
 
+/* A source also reports a replaced table, which it resynchronizes. The task
+ * cannot distinguish that from an ALTER, so the text must hold for both. */
 static void tell_altered(const struct capture *c, uint32_t table_id)
 {
 	const struct catalog *catalog = c->spec->catalog;
@@ -29,11 +31,11 @@ static void tell_altered(const struct capture *c, uint32_t table_id)
 	task_event(
 		c->ports, "table_altered", &about,
 		"%.80s: an ALTER TABLE may have changed, added or removed rows without emitting changes; "
-		"they are not re-sent to %.40s%s",
+		"they are not re-sent to %.40s unless the table was replaced%s",
 		t->table->name, catalog_name(catalog, target_id, ""),
 		!snapshot_refusal(t, target_id) &&
 				c->spec->level >= LEVEL_SNAPSHOT
-			? " unless you run `synodctl sync snapshot`"
+			? " or you run `synodctl sync snapshot`"
 			: "");
 }
 
