@@ -309,8 +309,18 @@ class Replicate(ReplicateStory):
         source.sql("CREATE TABLE tag (name text PRIMARY KEY); INSERT INTO tag VALUES ('a')")
         self.stop(self.start(url(source), url(target)))
         source.sql("INSERT INTO tag VALUES (NULL)")
-        self.assertIn("could not be read",
-                      self.replicate(url(source), url(target), "--once", code=1).stderr)
+        said = self.replicate(url(source), url(target), "--once", code=1).stderr
+        self.assertIn("warning: at least one row of tag could not be read from the source: "
+                      "column name: a key column is NULL", said)
+        self.assertRegex(said, "hint: correct the rows.*synodctl dlq discard")
+
+        source.sql("UPDATE tag SET name = 'b' WHERE name IS NULL")
+        process = self.start(url(source), url(target))
+        self.env["SYNODCTL_ENDPOINT"] = f"ipc://{self.data_directories()[0]}/admin.sock"
+        self.ctl("dlq", "discard", "--all", "--yes")
+        self.stop(process)
+        self.replicate(url(source), url(target), "--once")
+        self.assertEqual(target.sql("SELECT * FROM tag ORDER BY 1"), [("a",), ("b",)])
 
     def test_passwords_export_and_more_nodes(self):
         server = Mariadb(self, binlog_row_metadata="MINIMAL")

@@ -21,6 +21,24 @@ static const struct column columns[] = {
 	{"reason", "REASON", COLUMN_TEXT, COLUMN_IS_SPARSE | COLUMN_IS_LONG},
 };
 
+/* The rows of a table whose keys cannot be read share one dead letter. */
+static void show_dead_letter(struct replicate *r,
+			     const Synod__Admin__LetterInfo *l)
+{
+	const char *row =
+		l->key[0] ? REPLICATE_TEXT(r, "row %s", l->key) : "a row";
+
+	if (strcmp(l->op, "unread") == 0)
+		replicate_say(
+			r,
+			"warning: %s of %s could not be read from the %s: %s",
+			l->key[0] ? row : "at least one row", l->table,
+			l->connection, l->text);
+	else
+		replicate_say(r, "warning: the %s rejected %s of %s: %s",
+			      l->connection, row, l->table, l->text);
+}
+
 /* They are the usual cause of a difference. */
 static void show_dead_letters(struct replicate *r)
 {
@@ -33,14 +51,8 @@ static void show_dead_letters(struct replicate *r)
 	if (link_call_any(&r->c->link, &body.base, ctl_timeout_ms(r->c, 0),
 			  &a) == 0 &&
 	    a.response->body_case == SYNOD__ADMIN__RESPONSE__BODY_LETTERS)
-		for (size_t i = 0; i < a.response->letters->n_letters; i++) {
-			const Synod__Admin__LetterInfo *l =
-				a.response->letters->letters[i];
-
-			replicate_say(
-				r, "warning: the %s rejected row %s of %s: %s",
-				l->connection, l->key, l->table, l->text);
-		}
+		for (size_t i = 0; i < a.response->letters->n_letters; i++)
+			show_dead_letter(r, a.response->letters->letters[i]);
 	link_answer_clear(&a);
 }
 
@@ -135,6 +147,7 @@ struct final_copy {
 	struct replicate *r;
 	struct copied_tables copied;
 	struct phase_meter meter;
+	bool has_unread; /* the source has dead letters */
 };
 
 static void say_sentence(void *ctx, const char *text)
@@ -263,15 +276,17 @@ static int prepare_tables(struct replicate *r, struct name_list *tables)
 }
 
 /* A row that capture cannot read is also hidden from the comparison. */
-static int check_all_read(struct replicate *r)
+static int check_all_read(struct final_copy *f)
 {
+	struct replicate *r = f->r;
 	struct overview o = {0};
 	int rc = r->has_sync ? overview_ask(r->c, OVERVIEW_ANYONE, &o) : 0;
 	const Synod__Admin__SyncInfo *sync =
 		rc == 0 && r->has_sync ? overview_sync(&o, REPLICATE_SYNC)
 				       : NULL;
 
-	if (sync && sync->unread) {
+	f->has_unread = sync && sync->unread;
+	if (f->has_unread) {
 		show_dead_letters(r);
 		rc = ctl_error(r->c, ERR_REFUSED, NULL,
 			       "%" PRIu64
@@ -293,7 +308,7 @@ static int copy_unstreamed(void *ctx,
 	struct schema_translation x;
 
 	f->copied = (struct copied_tables){0};
-	int rc = check_all_read(r);
+	int rc = check_all_read(f);
 
 	rc = rc ? rc : replicate_select_tables(r);
 	struct name_list tables = list_unstreamed(r, verified);
@@ -393,7 +408,7 @@ static int cut_over_lake(struct replicate *r, struct cutover *x)
 	int rc = compare_quiet_lake(r, x);
 
 	stop_end(&x->stop);
-	rc = rc ? rc : check_all_read(r);
+	rc = rc ? rc : check_all_read(x->hook.ctx);
 	rc = rc ? rc : replicate_select_tables(r);
 	if (rc)
 		return rc;
@@ -423,6 +438,10 @@ int replicate_cut_over(struct replicate *r)
 		"keep the applications on the source; run the command without --once, "
 		"and meanwhile `synodctl repair run " REPLICATE_SYNC
 		"`, which shows the rows first";
+	static const char unread_hint[] =
+		"correct the rows in the source, and run the command again; "
+		"a dead letter without a key then needs `synodctl dlq discard`, "
+		"while the command runs without --once";
 	struct final_copy f = {.r = r};
 	struct cutover x = new_cutover(&f);
 
@@ -440,6 +459,7 @@ int replicate_cut_over(struct replicate *r)
 		(void)snprintf(r->c->failure.hint, sizeof r->c->failure.hint,
 			       "%s",
 			       rc == EXIT_DIFFERENT ? repair_hint
+			       : f.has_unread       ? unread_hint
 						    : REPLICATE_RETRY_HINT);
 	else
 		json_object_set_new(r->state, "is_cut_over", json_true());
