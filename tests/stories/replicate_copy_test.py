@@ -262,6 +262,19 @@ class Copy(ReplicateStory):
         target.sql("INSERT INTO note_index (note_index, rank) VALUES ('integrity-check', 1)")
         self.assertEqual(target.sql("SELECT 1 FROM sqlite_schema WHERE name GLOB 'unwanted*'"), [])
 
+    def test_short_null_keys_stay_null_in_sqlite(self):
+        source, target = Sqlite(self, "a"), Sqlite(self, "b")
+        source.sql("""CREATE TABLE tag (name text PRIMARY KEY, n integer);
+            CREATE TABLE "it's" (a integer, "b c" text, PRIMARY KEY (a, "b c"));
+            CREATE TABLE note (name text PRIMARY KEY, tag text REFERENCES tag);
+            INSERT INTO tag VALUES (NULL, 1), (NULL, 1), ('a', 2);
+            INSERT INTO "it's" VALUES (1, NULL), (1, 'x');
+            INSERT INTO note VALUES ('n', 'a'), ('o', NULL)""")
+        plan = self.replicate(url(source), url(target), "--once").stderr
+        self.assertRegex(plan, r"left out +2 tables.*\n.*it's.*, tag: some rows have NULL in the")
+        self.assert_same(source, target, "SELECT * FROM tag", 'SELECT * FROM "it\'s"',
+                         "SELECT * FROM note")
+
     def test_a_database_of_only_virtual_tables(self):
         source, target = Sqlite(self, "a"), Sqlite(self, "b")
         source.sql("CREATE VIRTUAL TABLE t USING fts5(body); INSERT INTO t VALUES ('theirs')")

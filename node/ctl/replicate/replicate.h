@@ -145,6 +145,9 @@ bool replicate_leave_out_unfit(struct replicate *r,
 			       const Synod__Admin__DefineResponse *plan);
 /* The selected table with this name in either database; or NULL. */
 const char *replicate_find_table(struct replicate *r, const char *name);
+/* The selected tables that have NULL in their primary key, for a new one-way
+ * sync within SQLite. Between products, the choice of types finds them. */
+int replicate_list_null_keys(struct replicate *r, struct name_list *out);
 void replicate_show_unstreamed(struct replicate *r);
 
 /* -- state.c: the data directory ------------------------------------------- */

@@ -21,6 +21,7 @@ struct setup {
 	struct config_wanted wanted;
 	Synod__Admin__Response *response; /* the latest plan */
 	struct name_list attempted;       /* "CONNECTION SQL" */
+	struct name_list null_keys;       /* see replicate_list_null_keys */
 	const char *error; /* of the first required statement that failed */
 	bool is_confirmed, has_tables;
 };
@@ -215,6 +216,8 @@ static void exclude_unconvertible(struct setup *s)
 		const char *why =
 			name_list_has(r->proxy_tables, r->tables.names[i])
 				? "it only shows the rows of other tables, so only its definition is copied"
+			: name_list_has(s->null_keys, r->tables.names[i])
+				? "some rows have NULL in the primary key"
 				: translated_why_unstreamed(r,
 							    r->tables.names[i]);
 
@@ -484,6 +487,7 @@ static int plan_database(struct setup *s)
 	rc = rc ? rc : target_schema_plan(r, &s->schema);
 	if (rc == 0 && !r->c->options.is_sql)
 		rc = target_schema_rehearse(&s->schema);
+	rc = rc ? rc : replicate_list_null_keys(r, &s->null_keys);
 	if (rc)
 		return rc;
 	list_created(s);

@@ -35,6 +35,53 @@ const char *replicate_find_table(struct replicate *r, const char *name)
 	return found;
 }
 
+/* A table that cannot be read has none here, and the plan reports it. A primary
+ * key without an index is the rowid, which is never NULL. */
+static bool has_null_key(struct replicate *r, struct sql_client *source,
+			 const char *table)
+{
+	const struct ddl_writer *w = &r->sides[REPLICATE_SOURCE].writer;
+	struct sql_result columns = {0}, found = {0};
+
+	(void)sql_client_query(
+		source,
+		writer_text(
+			w,
+			"SELECT c.name FROM temp.pragma_index_list({'%s'}) i, "
+			"temp.pragma_table_xinfo({'%s'}) c "
+			"WHERE i.origin = 'pk' AND c.pk AND NOT c.\"notnull\"",
+			table, table),
+		&r->arena, &columns, &(struct err){0});
+	for (size_t i = 0; i < columns.n && !found.n; i++)
+		(void)sql_client_query(
+			source,
+			writer_text(
+				w,
+				"SELECT 1 FROM %s WHERE {%s} IS NULL LIMIT 1",
+				writer_path(w, table), columns.rows[i][0]),
+			&r->arena, &found, &(struct err){0});
+	return found.n != 0;
+}
+
+int replicate_list_null_keys(struct replicate *r, struct name_list *out)
+{
+	struct sql_client source = {0};
+
+	*out = (struct name_list){0};
+	if (r->c->options.is_two_way ||
+	    r->sides[REPLICATE_SOURCE].writer.dialect != NATIVE_SQLITE ||
+	    r->sides[REPLICATE_TARGET].writer.dialect != NATIVE_SQLITE)
+		return 0;
+	const int rc =
+		replicate_connect(r, &r->sides[REPLICATE_SOURCE], &source);
+
+	for (size_t i = 0; rc == 0 && i < r->tables.n; i++)
+		if (has_null_key(r, &source, r->tables.names[i]))
+			name_list_add(out, r->tables.names[i], &r->arena);
+	sql_client_close(&source);
+	return rc;
+}
+
 /* A finding begins with the name of its table. */
 static const char *skip_table(const Synod__Admin__DefineChange *d)
 {
