@@ -174,6 +174,7 @@ static void note_source_change(struct recheck *r, struct recheck_table *t,
 		t->written_index = event->index;
 	if (c->op == CHANGE_MOVE || c->is_key_changed) {
 		t->moved_index = event->index;
+		r->has_deletes = true;
 		/* An insert of the new key follows. */
 		t->n_rows -= c->is_key_changed && event->index > t->equal_index;
 	} else if (c->op == CHANGE_DELETE || c->op == CHANGE_TRUNCATE) {

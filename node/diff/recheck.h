@@ -55,7 +55,7 @@ struct recheck {
 	 * are too many for one round. */
 	uint64_t read_index;
 	uint64_t n_keys;
-	bool has_deletes;
+	bool has_deletes;   /* a key change counts, too */
 	int64_t changed_us; /* the source's last commit among them; or 0 */
 
 	bool has_state;

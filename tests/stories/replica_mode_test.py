@@ -404,6 +404,7 @@ class ReplicaMode(LimitStory, ReplicateStory):
               f"INSERT INTO visit SELECT 1, rpad(i::text, 900, 'x') FROM {series(12_000)}")
         self.cluster = Cluster(self)
         self.cluster.apply(self.text(tables=["team", "person", "visit"]))
+        self.cluster.ctl("sync", "wait", "s")
         self.check_violation("person", "(30000, 7)")
         self.check_violation("visit", "(7, rpad('last', 900, 'x'))")
         self.cluster.ctl("sync", "cutover", "s", "--yes", cwd=self.dir)
@@ -414,6 +415,31 @@ class ReplicaMode(LimitStory, ReplicateStory):
 
     def test_mariadb_keys_are_validated(self):
         self.validate_keys(Postgres(self).database("a"), Mariadb(self).database("b"))
+
+    def start_with_target_key(self, rows_sql, **sync):
+        """Only the target has the foreign key."""
+        server = Postgres(self)
+        self.a, self.b = server.database("a"), server.database("b")
+        for db in self.a, self.b:
+            db.sql("CREATE TABLE team (id integer PRIMARY KEY);"
+                   "CREATE TABLE person (id integer PRIMARY KEY, team_id integer);"
+                   "CREATE TABLE visit (id integer PRIMARY KEY)")
+        self.b.sql("ALTER TABLE person ADD CONSTRAINT person_team "
+                   "FOREIGN KEY (team_id) REFERENCES team (id)")
+        self.a.sql(rows_sql)
+        self.cluster = Cluster(self)
+        self.cluster.apply(self.text(tables=["team", "person", "visit"], **sync))
+
+    def assert_cutover_is_refused(self):
+        self.assert_refused(self.cluster.run("sync", "cutover", "s", "--yes", cwd=self.dir),
+                            "rows violate foreign key person_team")
+
+    def test_cutover_validates_keys_after_a_parent_changed_its_key(self):
+        self.start_with_target_key("INSERT INTO team VALUES (1); INSERT INTO person VALUES (1, 1)")
+        self.cluster.ctl("sync", "wait", "s")
+        self.cluster.ctl("verify", "run", "s")
+        self.a.sql("UPDATE team SET id = 2")
+        self.assert_cutover_is_refused()
 
     def test_reversed_sync_is_checked(self):
         self.a = create(Postgres(self).database("a"))
