@@ -434,6 +434,21 @@ class ReplicaMode(LimitStory, ReplicateStory):
         self.assert_refused(self.cluster.run("sync", "cutover", "s", "--yes", cwd=self.dir),
                             "rows violate foreign key person_team")
 
+    def test_parent_in_flight_is_no_violation(self):
+        self.start_with_target_key("INSERT INTO person VALUES (1, 7)")
+        self.cluster.ctl("sync", "wait", "s")
+        self.b.sql("BEGIN; LOCK TABLE team IN SHARE MODE")
+        self.a.sql("INSERT INTO team VALUES (7)")
+        with ThreadPoolExecutor() as pool:
+            run = pool.submit(self.cluster.run, "verify", "run", "s", "--table", "person")
+            try:
+                wait_until(lambda: run.done() or '"running":true' in self.cluster.run(
+                    "verify", "status", "s", "-o", "json").stdout.replace(" ", ""),
+                    "the report of progress")
+            finally:
+                self.b.sql("COMMIT")
+        self.assertEqual(run.result().returncode, 0, run.result().stderr)
+
     def test_cutover_validates_keys_after_a_parent_changed_its_key(self):
         self.start_with_target_key("INSERT INTO team VALUES (1); INSERT INTO person VALUES (1, 1)")
         self.cluster.ctl("sync", "wait", "s")

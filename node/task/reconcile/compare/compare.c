@@ -391,9 +391,9 @@ static void step_give(struct compare *c)
 	c->phase = has_search_ended(c) ? phase_after_search(c) : COMPARE_SEARCH;
 }
 
-static int step_keys(struct compare *c, struct err *e)
+static int step_keys(struct compare *c, int64_t *wait_us, struct err *e)
 {
-	const int rc = compare_keys_step(c, e);
+	const int rc = compare_keys_step(c, wait_us, e);
 
 	if (rc == 0) {
 		compare_close_sides(c);
@@ -432,7 +432,7 @@ int compare_step(struct compare *c, int64_t *wait_us, struct err *e)
 	else if (c->phase == COMPARE_CONFIRM)
 		rc = step_confirm(c, wait_us, e);
 	else if (c->phase == COMPARE_KEYS)
-		rc = step_keys(c, e);
+		rc = step_keys(c, wait_us, e);
 	else
 		step_give(c);
 	const int64_t now_us = compare_now_us(c);

@@ -76,6 +76,7 @@ struct compare_key_check {
 	struct arena arena; /* of the layout */
 	struct value_buf position;
 	char violation[CONNECTOR_TEXT_MAX];
+	bool has_watermark; /* it was taken at the first violation */
 };
 
 struct compare {
@@ -152,7 +153,7 @@ int compare_scan_step(struct compare *c, struct err *e);
 
 /* -- compare_keys.c -------------------------------------------------------- */
 /* Returns 1 to go on, and 0 at the end or at the first violation. */
-int compare_keys_step(struct compare *c, struct err *e);
+int compare_keys_step(struct compare *c, int64_t *wait_us, struct err *e);
 
 /* -- compare_confirm.c ----------------------------------------------------- */
 /* Adds this row of c->rows to the batch if it differs. */

@@ -1,5 +1,7 @@
 /* Validates the foreign keys of targets that do not check them. A target
- * commits whole source transactions, so changes in flight cause no violation.
+ * commits whole source transactions, but the parents of loaded rows may still
+ * be in flight. With awaits_arrival, a violation therefore counts only if it is
+ * found after a watermark has arrived.
  */
 #include <stdio.h>
 #include <string.h>
@@ -29,8 +31,9 @@ static int check_part(struct compare *c, struct reader_handle *h, struct err *e)
 
 	if (rc)
 		return rc;
-	value_buf_set(&k->position, check.last);
-	if (check.name)
+	if (!check.name)
+		value_buf_set(&k->position, check.last);
+	else
 		(void)snprintf(
 			k->violation, sizeof k->violation,
 			"on %.63s, rows%s%.90s violate foreign key %.63s, because values of (%.64s) are missing from %.90s (%.64s)",
@@ -145,7 +148,16 @@ static int check_side(struct compare *c, struct err *e)
 							: choose_other(c, e);
 }
 
-int compare_keys_step(struct compare *c, struct err *e)
+/* The position is still before the violation. */
+static void prepare_second_check(struct compare *c)
+{
+	c->key_check.violation[0] = '\0';
+	c->key_check.has_watermark = true;
+	compare_close_side(c, c->key_check.side);
+	compare_take_watermark(c);
+}
+
+int compare_keys_step(struct compare *c, int64_t *wait_us, struct err *e)
 {
 	struct compare_key_check *k = &c->key_check;
 
@@ -153,9 +165,18 @@ int compare_keys_step(struct compare *c, struct err *e)
 	k->side += k->side == 0;
 	if (k->side >= c->spec.n_sides)
 		return 0;
+	if (k->has_watermark &&
+	    !c->spec.has_arrived(c->spec.ctx, c->watermark)) {
+		*wait_us = COMPARE_POLL_US;
+		return 1;
+	}
 	const int rc =
 		compare_read_ops(c, k->side)->check_keys ? check_side(c, e) : 0;
 
+	if (k->violation[0] && c->spec.awaits_arrival && !k->has_watermark) {
+		prepare_second_check(c);
+		return 1;
+	}
 	if (rc || k->violation[0])
 		return rc;
 	if (k->position.len == 0 && k->other.len == 0)
