@@ -434,6 +434,21 @@ class ReplicaMode(LimitStory, ReplicateStory):
         self.assert_refused(self.cluster.run("sync", "cutover", "s", "--yes", cwd=self.dir),
                             "rows violate foreign key person_team")
 
+    def test_keys_are_validated_while_another_table_is_loaded(self):
+        self.start_with_target_key(
+            "INSERT INTO team VALUES (1); INSERT INTO person VALUES (1, 7);"
+            f"INSERT INTO visit SELECT i FROM {series(5000)}", initial={"chunk": 10, "rate": 20})
+        self.wait_count(self.b, "person", 1)
+        self.cluster.ctl("verify", "run", "s", "--table", "team")
+        self.assert_refused(self.cluster.run("verify", "run", "s", "--table", "person"),
+                            "person was not verified: .*foreign keys .* initial load")
+        self.assertNotIn("violate", self.cluster.run("status").stdout)
+        self.cluster.apply(self.text(tables=["team", "person", "visit"]))
+        self.cluster.ctl("sync", "wait", "s")
+        self.cluster.ctl("verify", "run", "s", "--table", "visit")
+        self.assert_cutover_is_refused()
+        self.assert_refused(self.cluster.run("verify", "run", "s"), "violate foreign key")
+
     def test_parent_in_flight_is_no_violation(self):
         self.start_with_target_key("INSERT INTO person VALUES (1, 7)")
         self.cluster.ctl("sync", "wait", "s")

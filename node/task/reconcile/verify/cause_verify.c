@@ -43,20 +43,6 @@ static void list_chosen(struct reconcile_job *j)
 		reconcile_add(j, (struct reconcile_item){.table = table});
 }
 
-/* While other tables are loaded, a row's parent may not have arrived yet. */
-static bool has_loaded_all(struct verifier *v)
-{
-	const struct reconcile_context *c = v->context;
-	const struct connector_capture *capture = &c->spec->connector->capture;
-
-	while (v->n_loaded < v->n_slots &&
-	       (!capture->has_loaded ||
-		capture->has_loaded(value_buf_view(c->host.proposed),
-				    v->slots[v->n_loaded].table->table->id)))
-		v->n_loaded++;
-	return v->n_loaded == v->n_slots;
-}
-
 static bool begin_run(struct reconcile_job *j)
 {
 	struct verify_run *run = run_of(j);
@@ -72,8 +58,9 @@ static bool begin_run(struct reconcile_job *j)
 	q->without = run->sides.left_out;
 	q->rules.still_us = STILL_US;
 	q->rules.awaits_arrival = true;
-	if (t->sync->is_replica_mode && has_loaded_all(j->context->verifier))
-		q->rules.keys_of = t->sync;
+	q->rules.keys_of = t->sync->is_replica_mode ? t->sync : NULL;
+	run->may_lack_parents = q->rules.keys_of &&
+				!verifier_has_loaded_all(j->context->verifier);
 	q->rules.cursor = value_buf_view(&run->cursor);
 	if (!run->is_requested)
 		q->rules.share = (struct read_share){
@@ -321,10 +308,22 @@ static void stop_run(struct verifier *v)
 	v->has_more = true;
 }
 
+/* A parent that is missing during a load may only not have been read yet. The
+ * table is then neither equal nor broken, and is verified after the load. */
+static void defer_violation(struct reconcile_job *j)
+{
+	struct verify_run *run = run_of(j);
+
+	if (run->may_lack_parents && compare_violation(j->compare)[0])
+		run->is_cancelled = run->slot->awaits_parents = true;
+}
+
 static void end_run(struct reconcile_job *j, enum reconcile_outcome outcome)
 {
 	const struct verify_run *run = run_of(j);
 
+	if (outcome == RECONCILE_FINISHED && !run->is_cancelled)
+		defer_violation(j);
 	if (outcome == RECONCILE_FAILED)
 		note_failure(j);
 	if (outcome == RECONCILE_FINISHED && !run->is_cancelled)

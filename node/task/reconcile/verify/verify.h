@@ -28,6 +28,7 @@ struct verify_slot {
 	int64_t blocked_us;          /* since when sides are behind; or 0 */
 	int64_t retry_us;            /* of a blocked one: the next look */
 	struct verify_sides failed;  /* sides that this attempt gave up on */
+	bool awaits_parents; /* a run during a load found parents missing */
 };
 
 /* Differences that a run has found. */
@@ -44,6 +45,7 @@ struct verify_run {
 	struct verify_sides sides;
 	bool is_requested, is_first, is_announced;
 	bool is_cancelled;
+	bool may_lack_parents; /* it began while other tables were loaded */
 	uint64_t begun_index;
 	int64_t begun_us;  /* wall clock */
 	int64_t chosen_us; /* monotonic */
@@ -90,6 +92,8 @@ int64_t verifier_step(struct verifier *v);
 bool verifier_is_busy(const struct verifier *v);
 /* Has one of the run's sides become unfit for it? */
 bool verifier_has_lost_side(const struct verifier *v);
+/* Has the capture proposed the initial load of all tables that it verifies? */
+bool verifier_has_loaded_all(struct verifier *v);
 
 /* -- verify_report.c ------------------------------------------------------- */
 /* A report of this run: its progress up to the cursor, or its result. The

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/task/reconcile/engine/context.h"
 #include "node/task/reconcile/verify/verify.h"
 #include "proto/batching.h"
@@ -175,6 +176,19 @@ bool verifier_has_lost_side(const struct verifier *v)
 	return (v->run.sides.compared & now.left_out) != 0;
 }
 
+bool verifier_has_loaded_all(struct verifier *v)
+{
+	const struct reconcile_context *c = v->context;
+	const struct connector_capture *capture = &c->spec->connector->capture;
+
+	while (v->n_loaded < v->n_slots &&
+	       (!capture->has_loaded ||
+		capture->has_loaded(value_buf_view(c->host.proposed),
+				    v->slots[v->n_loaded].table->table->id)))
+		v->n_loaded++;
+	return v->n_loaded == v->n_slots;
+}
+
 /* -- one table that is due ------------------------------------------------- */
 struct candidate {
 	struct verify_slot *slot;
@@ -315,6 +329,12 @@ static void decide_candidate(struct verifier *v, struct candidate *k)
 	if (awaits_first_run(v, k))
 		return;
 	verify_sides_find(&k->sides, v->context, s->table);
+	if (s->awaits_parents && !verifier_has_loaded_all(v))
+		verify_sides_drop(
+			&k->sides, v->context,
+			catalog_bit(context_connection(v->context)),
+			VERIFICATION_BEHIND,
+			"the foreign keys of the table cannot be validated until the initial load of the other tables is finished");
 	const bool must_wait = awaits_sides(v, k);
 
 	if (must_wait || (!k->is_requested && brings_nothing_new(v, k))) {
