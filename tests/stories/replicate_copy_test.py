@@ -128,7 +128,10 @@ class Copy(ReplicateStory):
         for other, create in products.items():
             with self.subTest(target=other):
                 target = create("b")
-                self.assertRegex(self.move(source, target), r"cannot be streamed.*\n +\S*copied:")
+                told = self.move(source, target)
+                self.assertRegex(told, r"cannot be streamed.*\n +\S*copied:")
+                self.assertRegex(told, r"Copying \S*copied ")
+                self.assertNotIn("resynchronizes the table", told)
                 judge = source if name == other else target
                 for i, declared in enumerate(TYPES[name]):
                     self.assertEqual(exactly(target, "copied", f"c{i}"),

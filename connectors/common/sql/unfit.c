@@ -28,6 +28,8 @@ void unfit_label(struct connector_findings *f, size_t from)
 bool unfit_goes_to_iceberg(const Synod__Definition__Definition *d,
 			   const struct connector_table *t)
 {
+	bool has_target = false;
+
 	for (size_t i = 0; i < t->table->n_sides; i++) {
 		const Synod__Definition__Side *side = t->table->sides[i];
 		const Synod__Definition__Connection *k =
@@ -35,8 +37,9 @@ bool unfit_goes_to_iceberg(const Synod__Definition__Definition *d,
 
 		if (side->is_target && (!k || strcmp(k->type, "iceberg") != 0))
 			return false;
+		has_target |= side->is_target;
 	}
-	return !t->side->is_target;
+	return has_target && !t->side->is_target;
 }
 
 /* Several syncs can have the table. Returns false if the finding is void. */

@@ -12,7 +12,8 @@
  * table's columns, keys or storage. */
 void unfit_label(struct connector_findings *f, size_t from);
 
-/* Is the table only read, and are all of its targets in `d` Iceberg? */
+/* Is the table only read, and are all of its targets in `d` Iceberg? A table
+ * that a database has yet to create lists no targets, and does not qualify. */
 bool unfit_goes_to_iceberg(const Synod__Definition__Definition *d,
 			   const struct connector_table *t);
 
