@@ -49,6 +49,8 @@ class RestoreRelated(Story):
         self.assertIn("warning: table customer", done.stderr)
         self.assertIn("0 inserted", done.stderr)
         self.assertIn("2 rows were not restored", done.stderr)
+        self.assertEqual(self.record(*queries), latest)
+        self.assertEqual(len(self.cluster.dead_letters()), 4)
         self.cluster.ctl("dlq", "discard", "--yes", *(
             letter["id"] for letter in self.cluster.dead_letters()))
         self.settle()

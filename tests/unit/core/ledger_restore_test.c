@@ -356,6 +356,48 @@ static void test_rejected_delete_waits_and_still_cannot_cascade(void **state)
 	assert_true(change_is_removal(&c));
 }
 
+static void reject_for_parent(struct rig *r, uint64_t index, uint32_t side)
+{
+	Synod__Command__DeadLetter letter;
+	struct change c;
+
+	synod__command__dead_letter__init(&letter);
+	assert_int_equal(rig_delivered(r, index, side, row(0).key, &c), 1);
+	letter.index = index;
+	letter.task_id = task_apply_id(RIG_PAIR, side);
+	letter.epoch = rig_epoch(r, letter.task_id);
+	letter.code = ERR_NOTFOUND;
+	letter.change = codec_lend(c.whole);
+	assert_true(rig_take(r, COMMAND(DEAD_LETTER, dead_letter, &letter)));
+}
+
+/* Each side looks up the rows that wait at another. It never had this one, so
+ * its absence does not mean that a cascade has deleted it. */
+static void test_row_without_a_parent_outlasts_the_lookups(void **state)
+{
+	struct rig *r = *state;
+	const struct rig_row absent = {.key = row(0).key};
+
+	begin_restore(r, RIG_PAIR, TWO(0, 7));
+	const uint64_t index = report(r, RIG_PAIR, 1, REPAIR_PENDING);
+
+	for (uint32_t side = WEST; side <= NORTH; side++)
+		reject_for_parent(r, index, side);
+	echo_all(r);
+	rig_reload(r);
+	for (int round = 0; round < 2; round++)
+		for (uint32_t side = WEST; side <= NORTH; side++) {
+			assert_true(rig_read(r, side, TXN_HEAL, &absent));
+			assert_int_equal(figures(r).n_letters, 3);
+		}
+	for (uint32_t side = WEST; side <= NORTH; side++) {
+		assert_true(release(r, side, true));
+		assert_int_equal(sent(r, r->index, side), 7);
+	}
+	echo_all(r);
+	assert_int_equal(figures(r).n_rows + figures(r).n_letters, 0);
+}
+
 static void test_row_that_changed_under_the_watch_is_listed(void **state)
 {
 	struct rig *r = *state;
@@ -513,6 +555,7 @@ int main(void)
 		TEST(test_row_reaches_all_sides_once),
 		TEST(test_delete_cannot_cascade),
 		TEST(test_rejected_delete_waits_and_still_cannot_cascade),
+		TEST(test_row_without_a_parent_outlasts_the_lookups),
 		TEST(test_row_that_changed_under_the_watch_is_listed),
 		TEST(test_concurrent_write_wins_and_is_journaled),
 		TEST(test_undo_reaches_all_sides_once),

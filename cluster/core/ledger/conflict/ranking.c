@@ -297,12 +297,13 @@ static bool is_nowhere(struct ledger_turn *t, struct ledger_row *r,
 
 /* A row that was read can lose its parent before it is delivered. If the side
  * that read it has lost it too, every side must report whether it has a row, as
- * for a captured change. */
+ * for a captured change. No side has read or lost the row of a restore, so that
+ * keeps waiting for its parent. */
 static void note_lost_read(const struct ledger_turn *t, struct ledger_row *r,
 			   const struct ledger_claim *c)
 {
 	if (t->w->level < LEVEL_READ_BUDGET || !r->is_known || !r->is_read ||
-	    r->maker != c->maker || image_is_delete(r->image) ||
+	    r->is_past || r->maker != c->maker || image_is_delete(r->image) ||
 	    !image_is_delete(c->image) || !is_refused_by_all(t, r, true))
 		return;
 	row_confirm(r);

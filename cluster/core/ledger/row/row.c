@@ -17,7 +17,8 @@ enum {
 	FLAG_INSERT = 8,
 	FLAG_KEY_CHANGED = 16,
 	FLAG_UNCAPTURED = 32,
-	FLAG_ARCHIVE = 64
+	FLAG_ARCHIVE = 64,
+	FLAG_PAST = 128
 };
 enum { STEP_DOUBLE = 1, STEP_DELETE = 2 };
 enum { ARENA_BLOCK_BYTES = 4096 };
@@ -185,7 +186,7 @@ void row_free(struct ledger_row *r)
 
 static void row_clear(struct ledger_row *r)
 {
-	r->is_known = r->is_read = false;
+	r->is_known = r->is_read = r->is_past = false;
 	r->origin = ORIGIN_LOAD;
 	r->index = r->wait_index = r->saved_index = 0;
 	r->ordinal = r->maker = r->n_open = r->wait_id = 0;
@@ -247,6 +248,7 @@ static void read_row_record(struct ledger_row *r, struct bytes value)
 	r->is_key_changed = flags & FLAG_KEY_CHANGED;
 	r->is_uncaptured = flags & FLAG_UNCAPTURED;
 	r->has_archive = flags & FLAG_ARCHIVE;
+	r->is_past = flags & FLAG_PAST;
 	r->saved_index = value_take_varint(&in);
 	r->index = value_take_varint(&in);
 	r->ordinal = (uint32_t)value_take_varint(&in);
@@ -378,6 +380,8 @@ static uint8_t flags_of(const struct ledger_row *r)
 		flags |= FLAG_UNCAPTURED;
 	if (r->has_archive)
 		flags |= FLAG_ARCHIVE;
+	if (r->is_past)
+		flags |= FLAG_PAST;
 	if (r->is_read)
 		flags |= FLAG_READ | (unsigned)r->origin << ORIGIN_SHIFT;
 	return (uint8_t)flags;

@@ -125,6 +125,7 @@ struct ledger_row {
 	struct bytes archive;           /* versions before the olds */
 	bool is_insert, is_key_changed; /* flags of the head's change */
 	bool is_uncaptured;             /* the head: gap/uncaptured.h */
+	bool is_past; /* a restore sent the head, which no side had then */
 	struct bytes credits; /* of the head's fields: row/credits.h */
 	struct bytes image;   /* of the head: one change */
 	struct value_buf buf; /* the record as it was loaded */

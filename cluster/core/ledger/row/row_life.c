@@ -68,6 +68,7 @@ void row_crown(struct ledger_row *r, const struct row_head *head)
 	r->is_insert = head->is_insert;
 	r->is_key_changed = head->is_key_changed;
 	r->is_uncaptured = head->is_uncaptured;
+	r->is_past = false;
 	r->image = head->image;
 	r->has = r->sent = maker_bit(head->maker);
 	r->spared = 0;

@@ -4,6 +4,7 @@
 #include "cluster/core/ledger/resync/repair/watch.h"
 #include "cluster/core/ledger/row_filter/part.h"
 #include "proto/codec.h"
+#include "proto/level.h"
 
 /* -- checks ---------------------------------------------------------------- */
 static bool is_valid_planned(const struct ledger_turn *t,
@@ -122,6 +123,7 @@ static void send_restored(struct ledger_turn *t, struct bytes image)
 
 	repair_write_emit(t, ways.in, image);
 	repair_write_crown(t, r, t->table->sources, image);
+	r->is_past = t->w->level >= LEVEL_DEPLOYS;
 	row_note(r, ROW_LACKS, t->table->members);
 	row_note(r, ROW_SENT, ways.in);
 	row_deliver_all(
