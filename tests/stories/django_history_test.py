@@ -108,6 +108,14 @@ class DjangoHistory(SchemaStory):
                     read_rows(self.b, name, self.columns[name]))
             self.wait_equal(compare, set(), f"{table} after {what}")
 
+    def expect_types(self, tables, what):
+        """Rows can read equal while b has an old type, and a write on b then raises a notice."""
+        def list_types(columns):
+            return {(table, name, kind) for table in tables
+                    for name, (kind, *_) in columns.get(table, {}).items()}
+        self.wait_equal(lambda: list_types(self.columns) - list_types(list_columns(self.b)), set(),
+                        f"the types after {what}")
+
     def migrate(self, app, is_two_way, waits):
         previous, named = "the start", []
         for line in app.stdout:
@@ -122,6 +130,7 @@ class DjangoHistory(SchemaStory):
                 parents = {parent for table in changed
                            for _, parent, _ in list_references(self.a, table)}
                 self.expect_rows(parents - changed, previous)
+                self.expect_types(changed, previous)
                 self.insert(self.b, changed)
                 self.expect_rows(changed - {"heartbeat"}, f"{previous}, written on b")
             previous, named = json.loads(line)
