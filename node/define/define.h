@@ -173,6 +173,7 @@ struct define_create {
 	const char *table, *sql;
 	bool defers_foreign_keys; /* as in the table's side */
 	const char *failure;      /* set by define_create; or NULL */
+	int code;                 /* of that failure */
 };
 
 struct define_plan {

@@ -67,9 +67,11 @@ static void create_on(const struct define_env *env, struct define_plan *p,
 		of[b.n++] = &p->creates[i];
 	}
 	int rc = run_batch(env, first, &b, &e);
-	for (size_t i = 0; i < b.n; i++)
-		if (rc || b.list[i].code)
+	for (size_t i = 0; i < b.n; i++) {
+		of[i]->code = rc ? rc : b.list[i].code;
+		if (of[i]->code)
 			fail_statement(p, of[i], rc ? e.text : b.list[i].why);
+	}
 }
 
 void define_create(const struct define_env *env, struct define_plan *p)

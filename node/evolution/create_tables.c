@@ -47,7 +47,25 @@ static bool has_table(struct compile *c, struct compile_connection *k,
 	return false;
 }
 
-bool join_drop_unjoined(struct compile *c, const Synod__Definition__Sync *s)
+/* A table that has rows, or that Synod may not drop, joins as it is. */
+static int check_drops(const struct define_plan *p, struct err *e)
+{
+	for (size_t i = 0; i < p->n_creates; i++) {
+		const struct define_create *s = &p->creates[i];
+
+		if (s->code == ERR_BUSY || s->code == ERR_TIMEOUT ||
+		    s->code == ERR_NETWORK || s->code == ERR_CLOSED)
+			return err_set(
+				e, ERR_BUSY,
+				"the outdated copy of table %.200s could not be dropped on %.64s: "
+				"%.200s; Synod retries automatically",
+				s->table, s->connection->name, s->failure);
+	}
+	return 0;
+}
+
+int join_drop_unjoined(struct compile *c, const Synod__Definition__Sync *s,
+		       struct err *e)
 {
 	struct define_plan *p = c->plan;
 
@@ -75,9 +93,10 @@ bool join_drop_unjoined(struct compile *c, const Synod__Definition__Sync *s)
 						.arena = c->arena},
 					made->table, true)};
 		}
-	if (p->n_creates)
-		define_create(c->env, p);
-	return p->n_creates > 0;
+	if (!p->n_creates)
+		return 0;
+	define_create(c->env, p);
+	return check_drops(p, e) ? e->code : JOIN_AGAIN;
 }
 
 void join_find_absent(struct compile *c, const struct sync_work *w)
@@ -220,6 +239,16 @@ static const char *find_absence(struct compile *c,
 			   failure_prefix, k->definition->name);
 }
 
+/* The compilation has not described a table that a target lacks. */
+static uint64_t digest_source(struct compile *c, const struct created_table *t)
+{
+	struct compile_connection *k = compile_connection_of(c, t->source_id);
+
+	if (t->columns && !compile_cached_schema(k, t->source))
+		(void)compile_fetch_keys(c, k, t->source);
+	return digest_columns(k, t->source);
+}
+
 int join_check_created(struct compile *c, struct creations done,
 		       Synod__Definition__Sync *s, struct err *e)
 {
@@ -228,18 +257,18 @@ int join_check_created(struct compile *c, struct creations done,
 
 		if (lookup_table_named(c->only_sync, t->source))
 			continue;
-		if (!t->failure && !lookup_table_named(s, t->source))
-			t->failure = find_absence(c, t);
-		if (t->failure && !lookup_table_named(s, t->source))
-			set_left_out(c, s, t->source, t->failure);
-		else if (t->columns !=
-			 digest_columns(compile_connection_of(c, t->source_id),
-					t->source))
+		/* The migration may also have caused the failure. Recording
+		 * that would withdraw the announcement. */
+		if (t->columns != digest_source(c, t))
 			return err_set(
 				e, ERR_CHANGED,
 				"table %.200s was altered while it was copied; "
 				"Synod retries automatically",
 				t->source);
+		if (!t->failure && !lookup_table_named(s, t->source))
+			t->failure = find_absence(c, t);
+		if (t->failure && !lookup_table_named(s, t->source))
+			set_left_out(c, s, t->source, t->failure);
 	}
 	return 0;
 }

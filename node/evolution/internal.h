@@ -56,11 +56,15 @@ struct evolve {
 };
 
 /* -- create_tables.c ------------------------------------------------------- */
+/* The tables of a side have changed, and another compilation has to follow. */
+enum { JOIN_AGAIN = 1 };
+
 /*
- * Drops what an interrupted round has created, unless it has rows. Returns true
- * if there was something, so that the compilation's catalogs are out of date.
+ * Drops what an interrupted round has created, unless it has rows. Returns
+ * JOIN_AGAIN if there was something. ERR_BUSY: a lock or an outage prevents it.
  */
-bool join_drop_unjoined(struct compile *c, const Synod__Definition__Sync *s);
+int join_drop_unjoined(struct compile *c, const Synod__Definition__Sync *s,
+		       struct err *e);
 /* Adds the sync's tables that a target has lacked since they joined. Before
  * resolve_register_sync. */
 void join_find_absent(struct compile *c, const struct sync_work *w);

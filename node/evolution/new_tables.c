@@ -11,9 +11,6 @@
 #include "proto/lookup.h"
 #include "proto/virtual_table.h"
 
-/* The tables of a side have changed, and another compilation has to follow. */
-enum { JOIN_AGAIN = 1 };
-
 /* -- starting from the active definition ----------------------------------- */
 
 /* Copies the sync, because the active definition is only borrowed. */
@@ -457,10 +454,10 @@ int evolution_add_tables(const struct define_text *d,
 		j.env = &now;
 		compile_partial_open(&aside, d, &now, &out->arena);
 		rc = open_join(&j, text, e);
+		if (!rc && drops)
+			rc = join_drop_unjoined(j.c, j.was, e);
 		if (!rc)
-			rc = drops && join_drop_unjoined(j.c, j.was)
-				     ? JOIN_AGAIN
-				     : join_tables(&j, e);
+			rc = join_tables(&j, e);
 		compile_partial_close(&aside);
 	}
 	return rc;

@@ -125,6 +125,18 @@ class PreflightLink(Link):
         return data
 
 
+class DdlLink(Link):
+    """Passes each request that creates a table through on_create(), and counts the drops."""
+
+    def __init__(self, sandbox, port):
+        self.on_create, self.n_drops = lambda request: request, 0
+        super().__init__(sandbox, port)
+
+    def intercept(self, data, source, target):
+        self.n_drops += b"DROP TABLE" in data
+        return self.on_create(data) if b"CREATE TABLE" in data else data
+
+
 class SchemaStory(Story):
     def open(self, source, target=None):
         self.a, self.b = source.database("a"), (target or source).database("b")
@@ -297,6 +309,72 @@ class Mirror(SchemaStory):
         self.a.sql("INSERT INTO late VALUES (1, 2)")
         self.expect_equal("the new table")
         self.expect_no_person()
+
+    def start_with_ddl_link(self):
+        self.open(Postgres(self))
+        link = DdlLink(self.sandbox, self.b.server.port)
+        self.cluster = Cluster(self)
+        self.cluster.apply(self.define(ONE_WAY).replace(
+            self.b.connection(), self.b.connection(port=link.port)))
+        self.expect_equal()
+        return link
+
+    def test_outdated_copy_of_a_new_table_is_locked(self):
+        """Dropping the copy needs a lock on its parent, which a report is reading."""
+        def alter_once(request):
+            link.on_create = lambda request: request
+            self.a.sql("ALTER TABLE late RENAME old TO new; ALTER TABLE late ADD note text")
+            return request
+
+        link = self.start_with_ddl_link()
+        link.on_create = alter_once
+        report = self.b.server.connect("b")
+        self.addCleanup(report.close)
+        report.run("BEGIN; SELECT * FROM author")
+        self.a.sql("""CREATE TABLE late (id int PRIMARY KEY, a bigint REFERENCES author, old int);
+                      INSERT INTO late VALUES (1, 1, 1)""")
+        # A statement is sent four times before it counts as failed.
+        wait_until(lambda: link.n_drops > 4 or "tables_joined" in self.cluster.logs(),
+                   "the failed drop")
+        report.run("COMMIT")
+        self.a.sql("INSERT INTO late VALUES (2, 2, 2, 'x')")
+        self.expect_equal("the new table")
+        self.expect_no_person()
+
+    def test_new_table_is_altered_while_its_creation_fails(self):
+        def alter_and_fail(request):
+            link.on_create = alter_again
+            self.a.sql("ALTER TABLE late ADD note text")
+            return request.replace(b"CREATE TABLE", b"CREATE ERROR")
+
+        def alter_again(request):
+            link.on_create = lambda request: request
+            self.a.sql("ALTER TABLE late RENAME old TO new")
+            return request
+
+        link = self.start_with_ddl_link()
+        link.on_create = alter_and_fail
+        self.a.sql("CREATE TABLE late (id int PRIMARY KEY, old int); INSERT INTO late VALUES (1, 1)")
+        wait_until(lambda: "tables_joined" in self.cluster.logs(), "the table to join")
+        self.expect_equal("the new table")
+        self.expect_no_person()
+
+    def join_narrow_table(self, shape):
+        self.start(shape)
+        self.expect_equal()
+        self.b.sql("CREATE TABLE late (id int PRIMARY KEY)")
+        self.a.sql("""CREATE TABLE late (id int PRIMARY KEY, note text);
+                      INSERT INTO late VALUES (1, 'x')""")
+        self.expect_equal("the missing column")
+        self.expect_no_person()
+
+    def test_new_table_lacks_a_column_on_the_target(self):
+        self.open(Postgres(self))
+        self.join_narrow_table(ONE_WAY)
+
+    def test_new_table_lacks_a_column_two_way(self):
+        self.open(Mariadb(self), Mariadb(self))
+        self.join_narrow_table(TWO_WAY)
 
     def test_many_tables(self):
         """With so many, restarted tasks take the unchanged ones from the catalog cache."""

@@ -348,6 +348,23 @@ static bool is_everywhere(struct table_work *w)
 /* -- building the table ---------------------------------------------------- */
 
 /*
+ * A target's table can be older than the source's when it joins a running
+ * mirror. A column that it lacks stays unrecorded, so that capture reports it
+ * as new and the mirror adds it.
+ */
+static bool is_left_to_capture(const struct table_work *w, size_t i,
+			       const struct connector_column *c)
+{
+	const Synod__Definition__Sync *s = w->c->only_sync;
+	const struct table_side *side = &w->sides[i];
+
+	return s && s->mirrored_id == side->connection->definition->id &&
+	       !lookup_table_named(s, w->sides[0].schema.table) &&
+	       !c->is_generated && define_takes_unlisted(w->text) &&
+	       !resolve_is_excluded(w->text, side->name, c->name);
+}
+
+/*
  * Records the columns that are not replicated, so that any further column is
  * recognized as new.
  */
@@ -363,7 +380,8 @@ static void take_ignored(struct table_work *w, size_t i,
 		out->ignored[out->n_ignored++] = lend("");
 	for (size_t j = 0; j < schema->n; j++)
 		if (!table_is_taken(w, i, &schema->columns[j]) &&
-		    !schema->columns[j].is_absent)
+		    !schema->columns[j].is_absent &&
+		    !is_left_to_capture(w, i, &schema->columns[j]))
 			out->ignored[out->n_ignored++] =
 				lend(schema->columns[j].name);
 	const struct compile_waiting waiting = {
