@@ -181,6 +181,32 @@ class Backfill(Story):
             self.assertIn(str(987654320 + key), journal)
         self.assertEqual(len(journal.splitlines()), 3)
 
+    def test_value_that_is_overwritten_after_a_key_change_is_journaled(self):
+        a, b, c = self.add_three(", score bigint")
+        self.start("between: [a, b, c]", "{ table: item, except: [score] }")
+        for key, side in enumerate(self.sides, 1):
+            side.sql(f"UPDATE item SET score = 987654320 + id WHERE id = {key}")
+        a.sql("UPDATE item SET visits = 1 WHERE id = 9")
+        self.visits[9] = 1
+        self.finish()
+        self.cluster.ctl("sync", "pause", "s", "--table", "item", "--yes")
+        self.define("between: [a, b, c]")
+        wait_until(lambda: "score" in str(self.table()["fields"]), "the field")
+        for side, keys in (a, (2, 3, 4)), (b, (1, 5)), (c, (6,)):
+            side.sql(f"BEGIN; UPDATE item SET id = -id WHERE id IN {(0, *keys)}; "
+                     "UPDATE item SET id = 100 - id WHERE id < 0; "
+                     f"UPDATE item SET score = 1 WHERE id - 100 IN {(0, *keys)}; COMMIT")
+            for key in keys:
+                self.visits[key + 100] = self.visits.pop(key)
+        self.cluster.ctl("sync", "resume", "s", "--table", "item")
+        self.finish()
+        self.expect("coalesce(score, 0)", {key: int(key > 100) for key in self.visits})
+        journal = self.cluster.run("conflict", "export").stdout
+        for key in 1, 2, 3:
+            self.assertIn(str(987654320 + key), journal)
+        self.assertEqual(len(journal.splitlines()), 3)
+        self.assertNotIn("may have been replaced", self.cluster.run("status").stdout)
+
     def write_old_column_during_an_outage(self):
         """Returns the MariaDB side. Its binlog has only whole seconds."""
         _, b = (self.add_postgres(name, ", score bigint") for name in "ab")

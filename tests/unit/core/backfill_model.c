@@ -8,6 +8,7 @@
 #include "commands.h"
 #include "proto/codec.h"
 #include "proto/definition.pb-c.h"
+#include "proto/level.h"
 #include "proto/omitted.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
@@ -251,20 +252,29 @@ static bool meets_other_value(const struct change *c, const struct value *there)
 	return false;
 }
 
-/* As an apply task reports the row that a delivery meets. */
-static void report_row(uint32_t id, const struct delivery *d, uint32_t nth)
+static int number_of(struct bytes key)
+{
+	struct value v;
+
+	assert_int_equal(change_key_values(key, &v, 1), 1);
+	return (int)v.i64;
+}
+
+/* Reports the row with this key as the one that the delivery meets. */
+static void report_row(uint32_t id, const struct delivery *d, uint32_t nth,
+		       int key, enum change_op op)
 {
 	const struct change *c = &d->change;
-	struct value key, there[N_FIELDS];
+	struct value there[N_FIELDS];
 	struct value_buf existing = {0};
 	Synod__Command__Difference report;
 
-	assert_int_equal(change_key_values(c->key, &key, 1), 1);
-	read_record(id, (int)key.i64, there);
-	if (!(c->op == CHANGE_READ || c->is_early || m.sides[id].is_in_doubt) ||
-	    !m.sides[id].rows[key.i64].is_there || !meets_other_value(c, there))
+	read_record(id, key, there);
+	for (int i = 0; op == CHANGE_PATCH && i < LABEL; i++)
+		there[i] = (struct value){.state = VALUE_UNCHANGED};
+	if (!m.sides[id].rows[key].is_there || !meets_other_value(c, there))
 		return;
-	change_encode(&existing, &(struct change_row){.op = CHANGE_READ,
+	change_encode(&existing, &(struct change_row){.op = op,
 						      .table_id = 1,
 						      .key = c->key,
 						      .values = there,
@@ -282,6 +292,29 @@ static void report_row(uint32_t id, const struct delivery *d, uint32_t nth)
 				: SYNOD__COMMAND__DIFFERENCE__ORIGIN__HEAL;
 	assert_true(rig_take(&m.rig, COMMAND(DIFFERENCE, difference, &report)));
 	value_buf_free(&existing);
+}
+
+/* As an apply task reads the rows that it will move, under their old keys. */
+static void report_moved_rows(uint32_t id, const struct delivery *list,
+			      uint32_t n)
+{
+	int old_keys[N_ROWS] = {0}; /* from 1; 0: the row has not moved */
+
+	for (uint32_t i = 0; m.rig.level >= LEVEL_DEPLOYS && i < n; i++) {
+		const struct change *c = &list[i].change;
+		const int key = number_of(c->key);
+		const int old_key = old_keys[key];
+
+		if (c->op != CHANGE_DELETE && old_key)
+			report_row(id, &list[i], i, old_key - 1, CHANGE_PATCH);
+		if (c->op != CHANGE_DELETE)
+			continue;
+		old_keys[key] = 0;
+		if (c->is_key_changed && i + 1 < n &&
+		    list[i + 1].change.op == CHANGE_PUT)
+			old_keys[number_of(list[i + 1].change.key)] =
+				old_key ? old_key : key + 1;
+	}
 }
 
 bool apply(uint32_t id, bool skips)
@@ -318,15 +351,21 @@ bool apply(uint32_t id, bool skips)
 		value_buf_free(&mark);
 		return true;
 	}
+	if (!db->rejects)
+		report_moved_rows(id, list, (uint32_t)n);
 	for (uint32_t i = 0; i < n; i++) {
+		const struct change *c = &list[i].change;
+
 		if (db->rejects) {
 			reject(id, &list[i]);
 			continue;
 		}
-		report_row(id, &list[i], i);
+		if (c->op == CHANGE_READ || c->is_early || db->is_in_doubt)
+			report_row(id, &list[i], i, number_of(c->key),
+				   CHANGE_READ);
 		if (i + 1 < n)
-			move_row(db, &list[i].change, &list[i + 1].change);
-		write_change(db, &list[i].change);
+			move_row(db, c, &list[i + 1].change);
+		write_change(db, c);
 	}
 	return true;
 }

@@ -456,8 +456,8 @@ static void test_a_key_change_of_a_row_in_flight_is_not_silent(void **state)
 		move_and_write(WEST, 5);
 		settle();
 		expect(1, LABEL, 5);
-		assert_int_equal(count_journaled(1, LABEL, 100), i == 1);
-		assert_int_equal(has_notice(), i == 0);
+		assert_int_equal(count_journaled(1, LABEL, 100), i < 2);
+		assert_false(has_notice());
 		end_model();
 	}
 }
@@ -497,25 +497,6 @@ static void test_a_key_change_to_a_taken_key_is_not_silent(void **state)
 		settle();
 		assert_int_equal(count_journaled(1, LABEL, 100), is_read);
 		assert_int_equal(has_notice(), !is_read);
-		end_model();
-	}
-}
-
-/* If NORTH applies both changes together, it cannot report the row first. */
-static void test_a_write_after_a_key_change_is_not_silent(void **state)
-{
-	for (int has_moved = 0; has_moved < 2; has_moved++) {
-		join_before_key_change(LABEL);
-		m.sides[NORTH].is_in_doubt = has_moved;
-		move_and_write(WEST, 5);
-		if (has_moved)
-			deliver_all();
-		update(WEST, 1, LABEL, 7);
-		capture_all(WEST);
-		settle();
-		expect(1, LABEL, 7);
-		assert_int_equal(count_journaled(1, LABEL, 100), has_moved);
-		assert_int_equal(has_notice(), !has_moved);
 		end_model();
 	}
 }
@@ -790,7 +771,6 @@ int main(void)
 			test_a_key_change_to_a_reused_key_is_not_silent),
 		cmocka_unit_test(
 			test_a_key_change_to_a_taken_key_is_not_silent),
-		cmocka_unit_test(test_a_write_after_a_key_change_is_not_silent),
 		cmocka_unit_test(test_an_added_column_raises_no_notice),
 		cmocka_unit_test(test_an_empty_column_raises_no_notice),
 	};

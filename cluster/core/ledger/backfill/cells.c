@@ -10,7 +10,13 @@
 
 /* CELL_SHARING says that two more sets of sides follow, and CELL_LATE that one
  * follows after those. Only CELL_UNCERTAIN occurs below LEVEL_DEPLOYS. */
-enum { CELL_UNCERTAIN = 1, CELL_UNSENT = 2, CELL_SHARING = 4, CELL_LATE = 8 };
+enum {
+	CELL_UNCERTAIN = 1,
+	CELL_UNSENT = 2,
+	CELL_SHARING = 4,
+	CELL_LATE = 8,
+	CELL_NEW_KEY = 16
+};
 
 struct cell_value *cell_find(const struct backfill_cell *c,
 			     uint32_t connection_id)
@@ -63,6 +69,7 @@ static void read_flags(struct value_reader *in, struct backfill_cell *c)
 
 	c->is_uncertain = flags & CELL_UNCERTAIN;
 	c->is_unsent = flags & CELL_UNSENT;
+	c->has_new_key = flags & CELL_NEW_KEY;
 	if (flags & CELL_SHARING) {
 		c->assumed = connection_set_read(in);
 		c->counted = connection_set_read(in);
@@ -291,6 +298,7 @@ static void write_flags(const struct backfill_cell *c, struct value_buf *out)
 
 	value_buf_varint(out, (c->is_uncertain ? CELL_UNCERTAIN : 0U) |
 				      (c->is_unsent ? CELL_UNSENT : 0U) |
+				      (c->has_new_key ? CELL_NEW_KEY : 0U) |
 				      (has_sets ? CELL_SHARING : 0U) |
 				      (c->read_late ? CELL_LATE : 0U));
 	if (has_sets) {

@@ -64,6 +64,7 @@ static void move_undecided(struct cells *x, struct backfill_cell *c,
 	c->value = stray;
 	c->index = x->t->w->index;
 	c->is_uncertain = true;
+	c->has_new_key = x->t->w->level >= LEVEL_DEPLOYS;
 	/* The row gets its new key after any value that is on its way. */
 	c->pending = c->assumed = 0;
 	if (value_is_told(&a->now) && !cell_find(c, a->source_id))
@@ -114,7 +115,7 @@ static bool is_left_behind(const struct ledger_turn *t, struct bytes key)
 }
 
 /*
- * A write would replace unread values, and nobody could report them. With its
+ * A write would replace unread values, which an API could not report. With its
  * earlier value forgotten, the source's new one counts as read, and the cell
  * stays undecided.
  */
@@ -151,7 +152,7 @@ static bool move_contested(struct cells *x, struct backfill_cell *c,
 		return false;
 	*c = *a->old;
 	c->index = x->t->w->index;
-	c->is_uncertain = c->is_moved = true;
+	c->is_uncertain = c->is_moved = c->has_new_key = true;
 	/* Only the source has moved the row before a pending value arrives. */
 	c->receivers = c->pending &= bit;
 	c->assumed &= bit;
@@ -190,8 +191,18 @@ static void take_arrival(struct cells *x, struct backfill_cell *c,
 	cell_set(x, c, a->known, catalog_bit(a->source_id));
 }
 
-/* An apply task reads a row under the key that it is about to write, and so
- * cannot report what a row has while it is still under its previous key. */
+/* The sides that cannot report what a row has under its previous key. The apply
+ * task of a database follows the key changes of its transaction. */
+static connection_set find_apis(const struct cells *x, connection_set sides)
+{
+	for (connection_set rest = sides; rest; rest &= rest - 1)
+		if (!catalog_uses_adapter(x->t->w->catalog,
+					  connection_first(rest)))
+			sides &= ~catalog_bit(connection_first(rest));
+	return sides;
+}
+
+/* These sides lose a value, if they have one, and it will not be journaled. */
 static void raise_notices(const struct cells *x, uint32_t field,
 			  connection_set unread)
 {
@@ -214,22 +225,23 @@ void identity_note_write(const struct cells *x, const struct backfill_cell *c)
 {
 	connection_set unmoved = 0;
 
-	if (x->t->w->level < LEVEL_DEPLOYS || !c->unread ||
+	if (!c->has_new_key || !c->unread ||
 	    !reread_is_requested(x->t->w->kv, x->t->table->table->id, x->key))
 		return;
 	for (connection_set rest = c->unread; rest; rest &= rest - 1)
 		if (c->is_moved || row_last(x->r, connection_first(rest)))
 			unmoved |= catalog_bit(connection_first(rest));
-	raise_notices(x, c->field, unmoved);
+	raise_notices(x, c->field, find_apis(x, unmoved));
 }
 
 /*
  * The row leaves an undecided cell behind, whose values are replaced by the one
  * that it carries or by the row that has the new key. Journals those that are
- * known, and raises a notice for the others.
+ * known, and returns the sides of the others.
  */
-static void abandon_cell(const struct cells *x, const struct arrival *a,
-			 struct value carried, bool is_from_source)
+static connection_set abandon_cell(const struct cells *x,
+				   const struct arrival *a,
+				   struct value carried, bool is_from_source)
 {
 	const connection_set bit = catalog_bit(a->source_id);
 	struct backfill_cell old = *a->old;
@@ -263,7 +275,65 @@ static void abandon_cell(const struct cells *x, const struct arrival *a,
 			cell_journal_always(x, &old, connection_first(sides),
 					    v->now);
 	}
-	raise_notices(x, old.field, cell_find_unread(x, &old) & losers & ~bit);
+	return cell_find_unread(x, &old) & losers & ~bit;
+}
+
+/* The key change decides the cell of the new key, and so counts as a write that
+ * replaces the values of these sides. The lookup keeps the backfill open. */
+static void await_reports(const struct cells *x, struct backfill_cell *c,
+			  uint32_t source_id, connection_set unread)
+{
+	if (!unread)
+		return;
+	c->unread |= unread;
+	c->owner_id = source_id;
+	c->replaced = (struct value){.state = VALUE_ABSENT};
+	c->has_new_key = true;
+	reread_request(x->t->w, x->t->table->table->id, x->key, 0);
+	raise_notices(x, c->field, find_apis(x, unread));
+}
+
+/*
+ * Gives the cell of a key to the row that arrives there. Returns false if the
+ * change is to keep its value, and otherwise sets a->known to its replacement.
+ */
+static bool take_cell(struct cells *x, struct backfill_cell *c,
+		      struct arrival *a, struct bytes old_key)
+{
+	const bool is_free = !x->r->is_known || image_is_delete(x->r->image);
+	/* The reports about the key's previous row need its cell. */
+	const connection_set awaited = c->has_new_key ? c->unread : 0;
+
+	if (is_free && move_contested(x, c, a, old_key)) {
+		raise_notices(x, c->field, awaited);
+		return false;
+	}
+	const bool is_from_source =
+		value_is_told(&a->now) && !(a->old && is_outdated(x, a));
+
+	if (!is_from_source && is_free) {
+		take_arrival(x, c, a);
+		raise_notices(x, c->field, awaited);
+	}
+	/* The claim may lose to the key's row, which must keep its value. */
+	const struct value none = {.state = VALUE_ABSENT};
+	const struct value carried = is_from_source ? a->now
+				     : is_free      ? a->known
+						    : none;
+
+	if (x->t->w->level >= LEVEL_DEPLOYS && a->old && a->old->waiting &&
+	    (!is_free || value_is_told(&carried)) &&
+	    !is_left_behind(x->t, old_key)) {
+		const connection_set unread =
+			abandon_cell(x, a, carried, is_from_source);
+
+		if (is_free && (!is_from_source || c->waiting))
+			await_reports(x, c, a->source_id, unread);
+		else
+			raise_notices(x, c->field, unread);
+	}
+	a->known = carried;
+	return !is_from_source;
 }
 
 struct value *identity_take_key(struct cells *x,
@@ -296,25 +366,10 @@ struct value *identity_take_key(struct cells *x,
 		struct arrival a = {claim->maker, old.n ? &old.list[i] : NULL,
 				    values[field], known[field]};
 
-		if (is_free && move_contested(x, &x->list[i], &a, old.key))
+		if (!take_cell(x, &x->list[i], &a, old.key))
 			continue;
-		const bool is_from_source =
-			value_is_told(&a.now) && !(a.old && is_outdated(x, &a));
-
-		if (!is_from_source) {
-			/* Otherwise the claim may lose to the key's row. */
-			if (is_free)
-				take_arrival(x, &x->list[i], &a);
-			values[field] = (struct value){.state = VALUE_ABSENT};
-			known[field] = is_free ? a.known : values[field];
-		}
-		const struct value carried =
-			is_from_source ? a.now : known[field];
-
-		if (t->w->level >= LEVEL_DEPLOYS && a.old && a.old->waiting &&
-		    (!is_free || value_is_told(&carried)) &&
-		    !is_left_behind(t, old.key))
-			abandon_cell(x, &a, carried, is_from_source);
+		values[field] = (struct value){.state = VALUE_ABSENT};
+		known[field] = a.known;
 	}
 	return known;
 }

@@ -46,6 +46,8 @@ struct backfill_cell {
 	 * has reported without a before image. */
 	connection_set assumed;
 	bool is_unsent; /* the current change is that report */
+	/* The row got this key while the cell was undecided. */
+	bool has_new_key;
 	/* Sides that have their own recorded value in an undecided counter.
 	 * Unless this is empty, all others have the first shared value. */
 	connection_set counted;
@@ -282,7 +284,8 @@ void backfill_take_move(struct ledger_turn *t, const struct change *c);
 /* A change of TXN_BACKFILL. */
 void backfill_take(struct ledger_turn *t, uint32_t source_id,
 		   const struct change *c);
-/* A target reports the row that it had before it applied `change`. */
+/* A target reports the row that it had before it applied `change`, perhaps
+ * under a previous key. */
 void backfill_take_overwritten(struct ledger_turn *t, uint32_t target_id,
 			       struct bytes existing, struct bytes change);
 /* Likewise before a backfilled value, if it may have had uncaptured writes. */
@@ -306,7 +309,7 @@ void identity_leave_key(struct ledger_turn *t, const struct ledger_row *r,
 struct value *identity_take_key(struct cells *x,
 				const struct ledger_claim *claim,
 				struct value *values);
-/* An update decides the cell. Raises a notice for each side in c->unread that
+/* An update decides the cell. Raises a notice for each API in c->unread that
  * may still have the row under its previous key. */
 void identity_note_write(const struct cells *x, const struct backfill_cell *c);
 

@@ -646,13 +646,15 @@ static int check_group(struct apply *a, struct err *e)
 		l->check = !l->has_begun && !refill_has_open_table(a) &&
 					   (overwrite_has_any_risk(&c) ||
 					    overwrite_may_erase_any(&c) ||
-					    overwrite_has_backfill(a))
+					    overwrite_is_any_backfilling(a))
 				   ? LARGE_CHECKING
 				   : LARGE_CHECKED;
 	if (l->check != LARGE_CHECKED)
 		choose_rows(&c);
 	if (c.n && reconcile_obeys(a->spec, RECONCILE_JOURNAL_REPLACED))
 		rc = read_rows(&c, e);
+	if (rc == 0 && l->check != LARGE_CHECKED)
+		rc = overwrite_report_moved(&c, e);
 	if (rc == 0 && l->check != LARGE_CHECKED)
 		rc = overwrite_begin_indirect(&c, e);
 	g->n_checked = g->n_complete;

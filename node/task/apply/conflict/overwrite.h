@@ -34,6 +34,8 @@ struct overwrite_check {
 	/* One for each table, then one each for overwrite_may_erase. */
 	enum overwrite_risk *risks;
 	size_t *rows; /* the places in the group of the rows to read */
+	/* The keys under which to read them; NULL: their own. */
+	struct bytes *old_keys;
 	struct overwrite_found *found; /* one for each of them */
 	size_t n;
 	/* This is set for such a row if an earlier TRUNCATE reports it,
@@ -98,6 +100,10 @@ struct bytes overwrite_hide_columns(struct apply *a,
 				    const struct apply_row *row,
 				    struct bytes existing,
 				    const bool *is_hidden);
+/* Is a backfill running in any bidirectional table that the target captures? */
+bool overwrite_is_any_backfilling(struct apply *a);
+/* Reports the values that the group replaces in rows whose keys it changes. */
+int overwrite_report_moved(const struct overwrite_check *c, struct err *e);
 
 /* -- overwrite_initial.c --------------------------------------------------- */
 /* May the row empty a column that the target's initial load has yet to read? */

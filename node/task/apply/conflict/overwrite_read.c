@@ -114,9 +114,9 @@ int overwrite_read_rows(struct overwrite_check *c, struct err *e)
 			task_tables_find(&a->tables, change->table_id);
 
 		CHECK(t);
-		writes[i] = (struct cascade_write){CASCADE_EXAMINE,
-						   (size_t)(t - a->tables.list),
-						   change->key};
+		writes[i] = (struct cascade_write){
+			CASCADE_EXAMINE, (size_t)(t - a->tables.list),
+			c->old_keys ? c->old_keys[i] : change->key};
 	}
 	breaker_call_begin(a);
 	/* The session would see the rows of an attempt that is still prepared.

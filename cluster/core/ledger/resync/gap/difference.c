@@ -433,6 +433,9 @@ void difference_resolve(struct ledger_turn *t,
 			decide_link(t, target_id, d);
 		else if (!is_overwritten)
 			decide_difference(t, target_id, &d);
+		else if (image_op(d.existing) == CHANGE_PATCH)
+			backfill_take_overwritten(t, target_id, d.existing,
+						  d.came);
 		else if (!decide_unreported(t, target_id, &d))
 			decide_overwritten(t, target_id, &d);
 	} else if (!is_overwritten) {

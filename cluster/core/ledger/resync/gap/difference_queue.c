@@ -289,6 +289,12 @@ static struct key choose_key(const struct ledger_world *w,
 
 	if (!c->is_overwritten || w->level < LEVEL_COMPLETE_LOG)
 		return key;
+	/* The row under its previous key must not replace that under this one.
+	 */
+	if (image_op(codec_bytes(c->existing)) == CHANGE_PATCH) {
+		(void)find_spare_key(w->kv, c, ordinal_of(c), &spare);
+		return spare;
+	}
 	if (is_write && counter_is_in(table->table)) {
 		(void)find_spare_key(w->kv, c, COUNTER_SEED, &spare);
 		return spare;
@@ -318,6 +324,9 @@ static bool take_difference(struct ledger *l, const struct ledger_world *w,
 	const unsigned change = row | 1U << CHANGE_PATCH | 1U << CHANGE_DELETE |
 				1U << CHANGE_TRUNCATE |
 				(w->level >= LEVEL_RECONCILE ? read : 0);
+	/* A PATCH has the backfilled columns of a row whose key is changing. */
+	const unsigned found =
+		read | (w->level >= LEVEL_DEPLOYS ? 1U << CHANGE_PATCH : 0);
 	struct bytes came = codec_bytes(c->change);
 	struct bytes existing = codec_bytes(c->existing);
 	const struct catalog_table *table;
@@ -326,7 +335,7 @@ static bool take_difference(struct ledger *l, const struct ledger_world *w,
 
 	if (task_kind(c->task_id) != TASK_APPLY ||
 	    !tasks_is_owner(w->tasks, c->task_id, c->epoch) ||
-	    !is_row(existing, c->is_overwritten ? read : row, &table, w) ||
+	    !is_row(existing, c->is_overwritten ? found : row, &table, w) ||
 	    !is_row(came, c->is_overwritten ? change : read, &table, w) ||
 	    !is_origin_valid(c) || !are_of_one_row(came, existing) ||
 	    c->index > w->index || !ledger_cargo_is_there(w->kv, existing) ||
