@@ -207,6 +207,52 @@ class Backfill(Story):
         self.assertEqual(len(journal.splitlines()), 3)
         self.assertNotIn("may have been replaced", self.cluster.run("status").stdout)
 
+    def start_with_unread_score(self, shape="between: [a, b]"):
+        """Only b has a score in row 2, and the column is not replicated yet."""
+        a, b = (self.add_postgres(name, ", score bigint") for name in "ab")
+        self.start(shape, "{ table: item, except: [score] }")
+        b.sql("UPDATE item SET score = 987654322 WHERE id = 2")
+        a.sql("UPDATE item SET visits = 1 WHERE id = 9")
+        self.visits[9] = 1
+        self.finish()
+        return a, b
+
+    def move_and_write_score(self, a, between=""):
+        """Row 2 gets another key and then a score, before the backfill can read it."""
+        self.cluster.ctl("sync", "pause", "s", "--table", "item", "--yes")
+        self.define("between: [a, b]")
+        wait_until(lambda: "score" in str(self.table()["fields"]), "the field")
+        a.sql(f"BEGIN; UPDATE item SET id = 102 WHERE id = 2; {between}"
+              "UPDATE item SET score = 1 WHERE id = 102; COMMIT")
+        wait_captured(a)
+        self.visits[102] = self.visits.pop(2)
+        self.cluster.ctl("sync", "resume", "s", "--table", "item")
+
+    def expect_journaled_score(self):
+        self.finish()
+        self.expect("coalesce(score, 0)", {key: int(key == 102) for key in self.visits})
+        self.assertIn("987654322", self.cluster.run("conflict", "export").stdout)
+        self.assertNotIn("may have been replaced", self.cluster.run("status").stdout)
+
+    def test_key_change_and_write_in_different_pieces_of_a_large_transaction(self):
+        a, _ = self.start_with_unread_score()
+        self.move_and_write_score(
+            a, "INSERT INTO item (id, visits) SELECT generate_series(1000, 12999), 0; ")
+        self.visits |= dict.fromkeys(range(1000, 13000), 0)
+        self.expect_journaled_score()
+
+    def test_key_change_and_write_in_a_replay(self):
+        a, b = self.start_with_unread_score()
+        b.sql("ALTER TABLE item ADD CONSTRAINT small CHECK (visits < 9)")
+        a.sql("UPDATE item SET visits = 9 WHERE id = 2")
+        self.visits[2] = 9
+        wait_until(self.cluster.dead_letters, "the dead letter")
+        self.move_and_write_score(a)
+        wait_until(lambda: "id=102" in str(self.cluster.dead_letters()), "the new key")
+        b.sql("ALTER TABLE item DROP CONSTRAINT small")
+        self.expect("visits", self.visits, meanwhile=self.replay)
+        self.expect_journaled_score()
+
     def write_old_column_during_an_outage(self):
         """Returns the MariaDB side. Its binlog has only whole seconds."""
         _, b = (self.add_postgres(name, ", score bigint") for name in "ab")
