@@ -2,6 +2,7 @@
 
 import re
 
+from backfill_test import wait_captured
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
 from soak.lab.sql import SqlError
 
@@ -150,6 +151,39 @@ syncs:
         self.cluster.ctl("sync", "resume", "s")
         self.work(5)
         self.finish()
+
+    def skip_key_change_in_a_backfill(self, *statements):
+        """b alone has a y in row 2, whose key a changes to 9 before y has been read."""
+        server = Postgres(self)
+        self.create(a=server.database("a"), b=server.database("b"))
+        whole = self.definition("limit: 2MiB")
+        self.cluster.apply(whole.replace("note", "{ table: note, except: [y] }"))
+        self.wait_rows(tables=["stock"])
+        self.wait_equal(lambda: len(self.b.sql("SELECT id FROM note")), 4)
+        self.b.sql("UPDATE note SET y = 987654321 WHERE id = 2")
+        self.write(self.b, "UPDATE stock SET n = 1")
+        self.wait_rows(tables=["stock"])
+        self.wait_equal(lambda: self.metric("rows_in_flight"), 0)
+        self.cluster.ctl("sync", "pause", "s", "--yes")
+        self.cluster.apply(whole, wait=False)
+        wait_until(lambda: "backfilling" in str(self.show()["tables"]), "the backfill")
+        self.write(self.a, "UPDATE note SET id = 9 WHERE id = 2", *statements)
+        wait_captured(self.a)
+        self.skip_all()
+        self.cluster.ctl("sync", "resume", "s")
+        self.wait_equal(lambda: {table["state"] for table in self.show()["tables"]}, {"followed"})
+
+    def test_value_that_a_resent_key_change_replaces_is_journaled(self):
+        self.skip_key_change_in_a_backfill("UPDATE note SET id = 10 WHERE id = 9",
+                                           "UPDATE note SET y = 1 WHERE id = 10")
+        self.finish()
+        self.assertIn("987654321", self.cluster.run("conflict", "export").stdout)
+
+    def test_resent_key_change_whose_old_key_is_reused_raises_a_notice(self):
+        self.skip_key_change_in_a_backfill("UPDATE note SET y = 1 WHERE id = 9",
+                                           "INSERT INTO note VALUES (2, 0, 0)")
+        self.wait_rows()
+        self.assertIn("column y may have been replaced", self.cluster.run("status").stdout)
 
     def test_a_dead_side_of_three_returns_and_the_node_is_killed(self):
         server = Postgres(self)

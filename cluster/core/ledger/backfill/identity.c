@@ -234,6 +234,46 @@ void identity_note_write(const struct cells *x, const struct backfill_cell *c)
 	raise_notices(x, c->field, find_apis(x, unmoved));
 }
 
+/* Is the image a delete that leads to x->key from the row's original key? */
+static bool is_whole_move(const struct cells *x, struct bytes image)
+{
+	struct cells old;
+
+	if (!image.len)
+		return false;
+	const struct change half = image_decode(image);
+
+	if (half.table_id != x->t->table->table->id ||
+	    bytes_compare(half.heir, x->key) != 0 ||
+	    !cells_load(&old, x->t, x->r, half.key))
+		return false;
+	for (size_t i = 0; i < old.n; i++)
+		if (old.list[i].has_new_key)
+			return false;
+	return true;
+}
+
+/* Only the last version of a key is re-sent, so the first half of a key change
+ * is missing if another row has used the old key since. */
+void identity_note_resend(struct ledger_turn *t, struct ledger_row *r,
+			  uint32_t side_id, struct bytes previous)
+{
+	const connection_set bit = catalog_bit(side_id);
+	struct cells x;
+
+	if (t->w->level < LEVEL_DEPLOYS || image_is_delete(r->image) ||
+	    !cells_load(&x, t, r, image_decode(r->image).key))
+		return;
+	for (const struct backfill_cell *c = x.list; c < x.list + x.n; c++) {
+		const connection_set unread =
+			c->unread | (c->waiting ? cell_find_unread(&x, c) : 0);
+
+		if (c->has_new_key && (unread & bit) &&
+		    !is_whole_move(&x, previous))
+			raise_notices(&x, c->field, bit);
+	}
+}
+
 /*
  * The row leaves an undecided cell behind, whose values are replaced by the one
  * that it carries or by the row that has the new key. Journals those that are

@@ -312,6 +312,11 @@ struct value *identity_take_key(struct cells *x,
 /* An update decides the cell. Raises a notice for each API in c->unread that
  * may still have the row under its previous key. */
 void identity_note_write(const struct cells *x, const struct backfill_cell *c);
+/* A row is re-sent to a side that was skipped, directly after the image
+ * `previous`, which may be empty. Raises a notice if the side cannot tell under
+ * which key it has an unread value of that row. */
+void identity_note_resend(struct ledger_turn *t, struct ledger_row *r,
+			  uint32_t side_id, struct bytes previous);
 
 /* -- single.c: a row that was created without some columns ----------------- */
 /*

@@ -6,7 +6,7 @@
 #include "cluster/core/alerts/loss.h"
 #include "cluster/core/delivery/delivery_key.h"
 #include "cluster/core/delivery/hold.h"
-#include "cluster/core/ledger/backfill/backfill.h"
+#include "cluster/core/ledger/backfill/inner.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/row/absent.h"
 #include "cluster/core/ledger/row_filter/part.h"
@@ -516,10 +516,10 @@ static void report_reused_key(struct ledger_turn *t, struct ledger_row *r,
 
 /*
  * Re-sends one row. Returns true if it is the first half of a key change, which
- * should not end a page.
+ * should not end a page. *half has the last row sent if that was a delete.
  */
 static bool resend_row(struct ledger_turn *t, uint32_t connection_id,
-		       const struct row_key *name)
+		       const struct row_key *name, struct value_buf *half)
 {
 	const uint32_t table_id = key_get_u32(row_key_bytes(name), 1);
 	struct skip s;
@@ -533,6 +533,12 @@ static bool resend_row(struct ledger_turn *t, uint32_t connection_id,
 	if (!r->is_known)
 		return false;
 	report_reused_key(t, r, &s);
+	if (is_owed(r, &s)) {
+		identity_note_resend(t, r, connection_id, value_buf_view(half));
+		half->len = 0;
+		if (image_is_delete(r->image))
+			value_buf_set(half, r->image);
+	}
 	/* A row of a load must not overwrite the side's own. */
 	if (is_owed(r, &s) && r->is_read && row_is_only_read(r, connection_id))
 		part_offer(t, r, catalog_bit(connection_id));
@@ -584,16 +590,16 @@ static bool follow_key_changes(struct ledger_turn *t,
 
 /* As resend_row, followed by the row under its last key if that is needed. */
 static bool resend_with_heir(struct ledger_turn *t, uint32_t connection_id,
-			     const struct row_key *name)
+			     const struct row_key *name, struct value_buf *half)
 {
 	struct value_buf key = {0};
 	struct row_key heir;
 	const bool has_heir = follow_key_changes(t, name, &key);
-	bool is_half = resend_row(t, connection_id, name);
+	bool is_half = resend_row(t, connection_id, name, half);
 
 	if (has_heir) {
 		row_key_of(&heir, t->table->table->id, value_buf_view(&key));
-		is_half = resend_row(t, connection_id, &heir);
+		is_half = resend_row(t, connection_id, &heir, half);
 	}
 	value_buf_free(&key);
 	return is_half;
@@ -605,15 +611,17 @@ static bool resend_page(struct resend *x)
 	const struct outcome_writer *sent = &x->t->l->outcome;
 	const uint64_t n_before = x->n;
 	struct row_key name = {0};
+	struct value_buf half = {0};
 	bool is_half = false;
 
 	while (x->n < x->n_max + is_half && dequeue_row(x, &name)) {
 		is_half = resend_with_heir(x->t, task_connection(x->task_id),
-					   &name);
+					   &name, &half);
 		if (++x->n < x->n_max &&
 		    sent->items.len + sent->cargo_bytes >= PAGE_BYTES)
 			x->n = x->n_max;
 	}
+	value_buf_free(&half);
 	return x->n > n_before;
 }
 
