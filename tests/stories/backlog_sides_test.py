@@ -58,6 +58,11 @@ syncs:
         self.work(8)
         self.wait_rows()
 
+    def pause_when_settled(self):
+        """The sides are equal before the last rows have been confirmed."""
+        self.wait_equal(lambda: self.metric("rows_in_flight"), 0)
+        self.cluster.ctl("sync", "pause", "s", "--yes")
+
     def write(self, db, *statements):
         def commit(target):
             try:
@@ -163,8 +168,7 @@ syncs:
         self.b.sql("UPDATE note SET y = 987654321 WHERE id = 2")
         self.write(self.b, "UPDATE stock SET n = 1")
         self.wait_rows(tables=["stock"])
-        self.wait_equal(lambda: self.metric("rows_in_flight"), 0)
-        self.cluster.ctl("sync", "pause", "s", "--yes")
+        self.pause_when_settled()
         self.cluster.apply(whole, wait=False)
         wait_until(lambda: "backfilling" in str(self.show()["tables"]), "the backfill")
         self.write(self.a, "UPDATE note SET id = 9 WHERE id = 2", *statements)
@@ -302,7 +306,7 @@ syncs:
         self.wait_rows()
         self.b.sql("CREATE TABLE own (id int REFERENCES note ON UPDATE CASCADE ON DELETE CASCADE);"
                    "INSERT INTO own VALUES (1)")
-        self.cluster.ctl("sync", "pause", "s", "--yes")
+        self.pause_when_settled()
         self.write(self.a, "UPDATE note SET id = 7 WHERE id = 1")
         self.skip_all()
         self.write(self.a, "UPDATE note SET id = 8 WHERE id = 7")
@@ -313,7 +317,7 @@ syncs:
 
     def test_the_state_does_not_grow_with_further_changes_of_a_row(self):
         self.start(a=Sqlite(self, "a"), b=Sqlite(self, "b"))
-        self.cluster.ctl("sync", "pause", "s", "--yes")
+        self.pause_when_settled()
         self.skip_all()
         self.write(self.a, "INSERT INTO note VALUES " +
                    ",".join(f"({i}, 0, 0)" for i in range(5, 2000)))
