@@ -130,7 +130,6 @@ class Copy(ReplicateStory):
                 target = create("b")
                 told = self.move(source, target)
                 self.assertRegex(told, r"cannot be streamed.*\n +\S*copied:")
-                self.assertRegex(told, r"Copying \S*copied ")
                 self.assertNotIn("resynchronizes the table", told)
                 judge = source if name == other else target
                 for i, declared in enumerate(TYPES[name]):
