@@ -34,6 +34,35 @@ static void test_heal_lost_triggers_are_a_gap_of_their_table(void **state)
 	fixture_end(&f, h);
 }
 
+static void heal_bidirectional(const char *sql, const char *expected)
+{
+	struct fixture f;
+	struct err e = {0};
+	bool is_rewound = true;
+
+	fixture_open(&f, heal_schema);
+	fixture_exec(&f, "INSERT INTO p VALUES (1, 'a'), (2, 'b')");
+	struct connector_table *t = fixture_table(&f, 1, "p");
+
+	t->wants_load = t->is_two_way = true;
+	struct capture_handle *h = fixture_capture(&f, 1, NULL);
+	for (int i = 0; i < 3; i++)
+		(void)fixture_poll(&f, h, 0);
+	heal_drop_triggers(&f);
+	fixture_exec(&f, sql);
+	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_GAP);
+	assert_string_equal(heal_leave(&f, h, &is_rewound), expected);
+	assert_false(is_rewound);
+	fixture_end(&f, h);
+}
+
+/* It may have been re-created, and must not empty the other sides. */
+static void test_heal_only_an_empty_table_counts_as_restored(void **state)
+{
+	heal_bidirectional("DELETE FROM p WHERE id = 1", "1");
+	heal_bidirectional("DELETE FROM p", "1r");
+}
+
 /* SQLite renames them in our triggers, too, and these would record the one for
  * the other. */
 static void test_heal_columns_that_changed_names(void **state)
@@ -220,6 +249,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(
 			test_heal_lost_triggers_are_a_gap_of_their_table),
+		cmocka_unit_test(
+			test_heal_only_an_empty_table_counts_as_restored),
 		cmocka_unit_test(test_heal_columns_that_changed_names),
 		cmocka_unit_test(
 			test_heal_a_paused_table_heals_when_it_comes_back),
