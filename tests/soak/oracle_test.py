@@ -4,7 +4,7 @@ import json
 import unittest
 from unittest import mock
 
-from soak.oracle.alarms import false_alarms
+from soak.oracle.alarms import RACING_TABLES, false_alarms
 from soak.oracle.exemptions import Exemptions
 from soak.oracle.final import FinalChecker
 from soak.oracle.snapshots import SnapshotChecker
@@ -94,10 +94,17 @@ class Oracle(unittest.TestCase):
 
     def test_racing_rows_are_equal_and_were_written(self) -> None:
         absent = self.commit(1, Race("cart", "", {"id": 1, "name": "x"}))
-        written, other = absent | {"cart": ["1|x"]}, absent | {"cart": ["1|y"]}
+        written, other = (absent | {"cart": [*absent["cart"], row]}
+                          for row in ("1|x", "1|y"))
         self.assertIs(self.verdict(written, written), Verdict.RIGHT)
         self.assertIs(self.verdict(absent, written), Verdict.WRONG)
         self.assertIs(self.verdict(other, other), Verdict.WRONG)
+
+    def test_racing_tables_are_never_empty(self) -> None:
+        state = self.commit(1)
+        for table in RACING_TABLES:
+            emptied: Snapshot = state | {table: []}
+            self.assertIs(self.verdict(emptied, emptied), Verdict.WRONG)
 
     def consume(self, order: str, *held: str) -> None:
         """Passes the messages with these indexes to a new checker."""

@@ -13,6 +13,11 @@ COMMON_ROWS: Transaction = [
     Insert("product", [{"id": i} for i in range(N_PRODUCTS)]),
     Insert("banner", [{"id": i} for i in range(N_PRODUCTS)]),
     Insert("region", [{"id": i, "name": f"r{i}"} for i in range(N_REGIONS)]),
+    # No writer has these keys. If a SQLite table is empty when it has lost its
+    # triggers, it counts as restored, and racing inserts are open conflicts.
+    Insert("cart", [{"id": KEY_RANGE - 1, "name": "kept"}]),
+    Insert("item", [{"id": KEY_RANGE - 1, "cart": KEY_RANGE - 1,
+                     "name": "kept"}]),
 ]
 
 
