@@ -61,8 +61,10 @@ static int read_image(const struct rows_source *s,
 		if (v->state != VALUE_ABSENT)
 			out->n_told = (uint32_t)i + 1;
 	}
-	int error = rows_find_key(&s->of, out,
-				  "is NULL or missing from the change", e);
+	int error = rows_find_key(
+		&s->of, out,
+		"is NULL or missing; use NOT NULL and binlog_row_image = FULL",
+		e);
 	if (error)
 		return error;
 	out->where = where_is_met(s->of.table, out->values, (uint32_t)n, e);

@@ -40,6 +40,8 @@ static bool is_in_identity(const struct rows_source *s, size_t field)
 	return place < TRACKER_NULL && s->relation->columns[place].is_key;
 }
 
+#define KEY_IS_MISSING "is missing from the change; set REPLICA IDENTITY FULL"
+
 /* An old key tells only the columns of the identity: the rest comes as NULL
  * and is none. */
 static int old_image(const struct rows_source *s,
@@ -80,7 +82,7 @@ static int old_image(const struct rows_source *s,
 	if (where < 0)
 		return where;
 	out->where = where;
-	return rows_find_key(&s->of, out, "is missing from the change", e);
+	return rows_find_key(&s->of, out, KEY_IS_MISSING, e);
 }
 
 /* A value that is kept outside of the row and did not change is left out of
@@ -126,7 +128,7 @@ static int new_image(const struct rows_source *s,
 	if (where < 0)
 		return where;
 	out->where = where;
-	return rows_find_key(&s->of, out, "is missing from the change", e);
+	return rows_find_key(&s->of, out, KEY_IS_MISSING, e);
 }
 
 static int refuse_part(const char *table, struct err *e)

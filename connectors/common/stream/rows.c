@@ -26,11 +26,9 @@ int rows_find_key(const struct rows_table *t, struct rows_image *image,
 	for (size_t i = 0; i < table->n_fields; i++)
 		if (table->fields[i]->is_key &&
 		    image->values[i].state < VALUE_NULL)
-			return err_set_about(
-				e, ERR_SCHEMA, t->name, columns[i],
-				"table %s: key column %s %s; "
-				"the key must be NOT NULL and logged in full (REPLICA IDENTITY, binlog_row_image)",
-				t->name, columns[i], lacks);
+			return err_set_about(e, ERR_SCHEMA, t->name, columns[i],
+					     "table %s: key column %s %s",
+					     t->name, columns[i], lacks);
 	for (size_t i = 0; keyless_is(table) && i < table->n_fields; i++)
 		if (image->values[i].state == VALUE_UNCHANGED)
 			return rows_refuse_partial(t, e);
