@@ -268,10 +268,17 @@ class Tables(Story):
         if kind is Sqlite:  # Its old triggers do not record the new key.
             wait_until(lambda: b.sql(
                 "SELECT 1 FROM sqlite_schema WHERE name GLOB '_synod_*_t2_*'"))
+        held = "replicated key (id, tenant)"
+        # The default replica identity logs only the old key, so b's delete
+        # pauses the table until b has migrated, and status shows no hold.
+        pauses = kind is Postgres and setup != FULL
+        if pauses:  # The tasks of b must have the new key before the delete.
+            self.wait_for(held, "status")
         a.sql("INSERT INTO t VALUES (2, 2, 'e'); UPDATE t SET v = 'f' WHERE id = 3")
         b.sql("DELETE FROM t WHERE id = 2; INSERT INTO t VALUES (4, 1, 'g');"
               "UPDATE t SET v = 'h' WHERE id = 1")
-        self.wait_for("replicated key (id, tenant)", "status")
+        self.wait_for("tenant is missing from the change; set REPLICA IDENTITY FULL;"
+                      if pauses else held, "status")
         self.set_key(b, "id, tenant")
         b.sql("INSERT INTO t VALUES (4, 2, 'i')")
         for db in (a, b):
