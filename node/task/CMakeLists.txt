@@ -53,6 +53,7 @@ synod_module(synod_task
     apply/conflict/overwrite_echo.c
     apply/conflict/overwrite_indirect.c
     apply/conflict/overwrite_initial.c
+    apply/conflict/overwrite_moved.c
     apply/conflict/overwrite_read.c
     apply/conflict/stale_read.c
     apply/context/context.c

@@ -16,6 +16,9 @@ enum overwrite_risk {
 	RISK_GAP       /* the capture has one */
 };
 
+/* These stand in place of a field's position. */
+enum { ANY_FIELD = -1, ROW_CHANGED = -2, ROW_DELETED = -3, ROW_MOVED = -4 };
+
 /* What the target has under the key of a row of the group. */
 struct overwrite_found {
 	bool is_read; /* false: that is unknown */
@@ -102,6 +105,14 @@ struct bytes overwrite_hide_columns(struct apply *a,
 				    const bool *is_hidden);
 /* Is a backfill running in any bidirectional table that the target captures? */
 bool overwrite_is_any_backfilling(struct apply *a);
+/* Likewise, in this table? */
+bool overwrite_may_have_unread(struct apply *a,
+			       const struct connector_table *t);
+/* Is the field at this position, or ANY_FIELD, being backfilled on any side? */
+bool overwrite_is_backfilling(struct apply *a,
+			      const Synod__Definition__Table *t, int field);
+
+/* -- overwrite_moved.c ----------------------------------------------------- */
 /* Reports the values that the group replaces in rows whose keys it changes. */
 int overwrite_report_moved(const struct overwrite_check *c, struct err *e);
 
