@@ -3,7 +3,7 @@
 import json
 import subprocess
 
-from harness import BUILD, Cluster, Mariadb, Postgres, Sqlite, main
+from harness import BUILD, Cluster, Mariadb, Postgres, Sqlite, main, wait_until
 from harness.mongodb import Mongodb
 from harness.search import SearchServer
 from mirror_test import MARIADB_HISTORY, POSTGRES_HISTORY, SchemaStory, is_postgres, list_tables
@@ -101,6 +101,57 @@ class Evolve(SchemaStory):
         self.wait_equal(lambda: self.b.value("SELECT count(*) FROM t"), "2")
         self.wait_equal(lambda: "no longer exists on its source" in self.cluster.logs(), True)
         self.expect_no_person()
+
+    def expect_late(self, *rows):
+        self.wait_equal(lambda: self.b.sql("SELECT * FROM late ORDER BY id"), list(rows))
+        self.expect_no_person()
+
+    def test_new_table_gains_a_column_while_it_is_excluded(self):
+        """The check of the deferrable key fails only after Synod has created the copy."""
+        self.open(Postgres(self))
+        self.start("from: a, to: b, schema: evolve", "--create")
+        self.expect_rows("the load")
+        self.a.sql("CREATE TABLE late (id int PRIMARY KEY DEFERRABLE); INSERT INTO late VALUES (1)")
+        wait_until(lambda: "late is excluded" in self.cluster.logs(), "the table to be excluded")
+        self.assertIn("late", list_tables(self.b))
+        self.a.sql("""ALTER TABLE late DROP CONSTRAINT late_pkey, ADD PRIMARY KEY (id);
+                      ALTER TABLE late ADD note text; UPDATE late SET note = 'x'""")
+        self.expect_late(("1", "x"))
+
+    def join_narrow_table(self):
+        self.b.sql("CREATE TABLE late (id int PRIMARY KEY)")
+        self.a.sql("""CREATE TABLE late (id int PRIMARY KEY, note text);
+                      INSERT INTO late VALUES (1, 'x')""")
+
+    def test_new_table_lacks_a_column_on_the_target(self):
+        self.open(Mariadb(self))
+        self.start("from: a, to: b, schema: evolve", "--create")
+        self.expect_rows("the load")
+        self.join_narrow_table()
+        self.expect_late(("1", "x"))
+
+    def expect_narrow_table(self):
+        """Capture would report a new column before it delivers the second row."""
+        self.expect_late(("1",))
+        self.a.sql("INSERT INTO late VALUES (2, 'y')")
+        self.expect_late(("1",), ("2",))
+
+    def test_named_table_may_lack_a_column(self):
+        self.open(Postgres(self))
+        self.cluster = Cluster(self)
+        self.cluster.apply(self.define("from: a, to: b, schema: evolve, missing_tables: wait")
+                           .replace("tables: all", "tables: [author, late]"), "--create")
+        self.join_narrow_table()
+        self.expect_narrow_table()
+
+    def test_table_that_the_plan_left_out_may_lack_a_column(self):
+        self.open(Postgres(self))
+        self.a.sql("""CREATE TABLE late (id int PRIMARY KEY, note text);
+                      INSERT INTO late VALUES (1, 'x')""")
+        self.b.sql("CREATE TABLE author (id bigint PRIMARY KEY)")
+        self.start("from: a, to: b, schema: evolve")
+        self.b.sql("CREATE TABLE late (id int PRIMARY KEY)")
+        self.expect_narrow_table()
 
     def replay_without_ddl(self, connection, read):
         """read(table) returns the target's row with the lowest key."""

@@ -158,6 +158,8 @@ struct define_table {
 	struct config_others sides;
 	/* The entry is `all`, or has a wildcard. */
 	bool is_all, is_pattern;
+	/* A pattern has found this table, and the file does not name it. */
+	bool is_match;
 	/* For one match of a pattern, its name on each connection. */
 	const struct define_named *called;
 	size_t n_called;

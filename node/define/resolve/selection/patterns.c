@@ -225,6 +225,7 @@ static void add_found(struct search *q, struct candidate *const *sides)
 	}
 	*t = *q->item;
 	t->is_all = t->is_pattern = false;
+	t->is_match = true;
 	t->called = called;
 	t->n_called = q->sync->n_members;
 }

@@ -348,9 +348,27 @@ static bool is_everywhere(struct table_work *w)
 /* -- building the table ---------------------------------------------------- */
 
 /*
+ * Must the targets of a joining table get all columns of this side? Under
+ * `evolve`, a target may lack some on purpose if the file names the table, or
+ * if Synod would not create it.
+ */
+static bool is_copied_whole(const struct table_work *w,
+			    const struct table_side *side)
+{
+	const Synod__Definition__Sync *s = w->c->only_sync;
+	const struct compile_connection *k = side->connection;
+
+	if (s->mirrored_id)
+		return s->mirrored_id == k->definition->id;
+	return w->text->is_match && mirror_origin_id(s) == k->definition->id &&
+	       k->connector->alter.read &&
+	       mirror_creates_table(s, side->schema.table);
+}
+
+/*
  * A target's table can be older than the source's when it joins a running
- * mirror. A column that it lacks stays unrecorded, so that capture reports it
- * as new and the mirror adds it.
+ * sync. A column that it lacks stays unrecorded, so that capture reports it as
+ * new and Synod adds it.
  */
 static bool is_left_to_capture(const struct table_work *w, size_t i,
 			       const struct connector_column *c)
@@ -358,7 +376,7 @@ static bool is_left_to_capture(const struct table_work *w, size_t i,
 	const Synod__Definition__Sync *s = w->c->only_sync;
 	const struct table_side *side = &w->sides[i];
 
-	return s && s->mirrored_id == side->connection->definition->id &&
+	return s && is_copied_whole(w, side) &&
 	       !lookup_table_named(s, w->sides[0].schema.table) &&
 	       !c->is_generated && define_takes_unlisted(w->text) &&
 	       !resolve_is_excluded(w->text, side->name, c->name);
