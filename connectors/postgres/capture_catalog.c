@@ -57,6 +57,7 @@ static void observe_table(struct capture_handle *h, size_t i,
 	struct layout l = layout_begin(&h->tracker.tables[i].catalog, schema->n,
 				       &h->arena);
 
+	l.schema_id = schema->oid;
 	l.last_id = (uint32_t)altered->n;
 	l.relation = (struct layout_relation){
 		.id = pg_capture_relation_id(h, schema->oid),

@@ -325,7 +325,7 @@ static void link_names(struct alteration *x)
 	const struct captured *t = x->captured;
 
 	x->now = layout_of(x->now.table, &x->table, x->arena);
-	layout_adopt(&x->now);
+	layout_adopt(&x->now, 0);
 	for (size_t i = 0; t->declared && i < x->now.n; i++) {
 		struct layout_column *c = &x->now.columns[i];
 

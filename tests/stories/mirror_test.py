@@ -137,6 +137,19 @@ class DdlLink(Link):
         return self.on_create(data) if b"CREATE TABLE" in data else data
 
 
+class CaptureLink(Link):
+    """Calls on_start() when a PostgreSQL capture starts, before it reads the catalog."""
+
+    def __init__(self, sandbox, port, on_start):
+        self.on_start = on_start
+        super().__init__(sandbox, port)
+
+    def intercept(self, data, source, target):
+        if b"pg_stat_get_activity(active_pid)" in data:
+            self.on_start()
+        return data
+
+
 class SchemaStory(Story):
     def open(self, source, target=None):
         self.a, self.b = source.database("a"), (target or source).database("b")
@@ -358,6 +371,44 @@ class Mirror(SchemaStory):
         wait_until(lambda: "tables_joined" in self.cluster.logs(), "the table to join")
         self.expect_equal("the new table")
         self.expect_no_person()
+
+    def rename_before_capture(self, shape, change, write_on_b=None):
+        """Migrates a table that has joined, before the source's capture has seen it."""
+        def migrate():
+            if copies or "late is added" not in self.cluster.run("config", "history").stdout:
+                return
+            if write_on_b:
+                self.b.sql(write_on_b)
+            self.a.sql(f"ALTER TABLE late {change}; ALTER TABLE late RENAME old TO new")
+            copies.append(self.b.value(find_copy))
+
+        copies, find_copy = [], "SELECT 'late'::regclass::oid"
+        self.open(Postgres(self))
+        link = CaptureLink(self.sandbox, self.a.server.port, migrate)
+        self.cluster = Cluster(self)
+        if "between" in shape:
+            self.set_up(self.a, self.define(shape))
+        self.cluster.apply(self.define(shape).replace(
+            self.a.connection(), self.a.connection(port=link.port)))
+        self.expect_equal()
+        self.a.sql("""CREATE TABLE late (id int PRIMARY KEY, old text, n int);
+                      INSERT INTO late VALUES (1, '1', 1)""")
+        wait_until(lambda: copies, "the migration")
+        self.expect_equal("the renamed column")
+        self.expect_no_person()
+        # A one-way mirror would hide a drop and an addition by rebuilding the table.
+        self.assertEqual([self.b.value(find_copy)], copies)
+
+    def test_new_table_has_a_rename_before_its_capture(self):
+        self.rename_before_capture(ONE_WAY, "ADD note text")
+
+    def test_new_table_has_a_rename_and_a_new_type_before_its_capture(self):
+        self.rename_before_capture(TWO_WAY + DROPS, "ALTER old TYPE jsonb USING old::jsonb")
+
+    def test_new_table_has_a_rename_and_a_write_before_its_capture(self):
+        self.rename_before_capture(TWO_WAY + DROPS, "ADD note text",
+                                   "INSERT INTO late VALUES (2, '2', 2)")
+        self.wait_equal(lambda: self.a.sql("SELECT new FROM late ORDER BY id"), [("1",), ("2",)])
 
     def join_narrow_table(self, shape):
         self.start(shape)

@@ -418,14 +418,35 @@ static bool has_wider_key(const struct layout *l)
 	return n_defined && n_own > n_defined && !l->table->side->has_old_key;
 }
 
-void layout_adopt(struct layout *l)
+/* Gives the field the column that has been renamed since it was defined. */
+static void claim_renamed(struct layout *l, size_t field, uint64_t schema_id)
+{
+	const Synod__Definition__Side *side = l->table->side;
+
+	if (!schema_id || field >= side->n_column_ids || !is_awaited(l, field))
+		return;
+	for (size_t i = 0; i < l->n; i++) {
+		struct layout_column *c = &l->columns[i];
+
+		if (reshape_column_id(schema_id, c->column.id) !=
+			    side->column_ids[field] ||
+		    layout_is_defined(l, c->column.name))
+			continue;
+		c->field = (uint32_t)field + 1;
+		c->link.known_as = defined_name(l, field);
+	}
+}
+
+void layout_adopt(struct layout *l, uint64_t schema_id)
 {
 	const Synod__Definition__Side *side = l->table->side;
 	bool is_any_missing = false;
 
 	layout_accept(l);
-	for (size_t i = 0; i < l->table->table->n_fields; i++)
+	for (size_t i = 0; i < l->table->table->n_fields; i++) {
+		claim_renamed(l, i, schema_id);
 		is_any_missing |= is_awaited(l, i) && !layout_is_expected(l, i);
+	}
 	for (size_t i = 0; i < side->n_ignored; i++)
 		is_any_missing |= side->ignored[i][0] &&
 				  !layout_find(l, side->ignored[i]);

@@ -54,6 +54,9 @@ struct layout {
 	 * and the catalog has not confirmed this layout yet. */
 	bool is_uncertain;
 	struct layout_relation relation;
+	/* For tracker_observe: connector_schema.id, if the columns' IDs are the
+	 * catalog's own. It is not stored. */
+	uint64_t schema_id;
 };
 
 /* Are shapes reported and stored? Otherwise columns are known only by name. */
@@ -77,8 +80,10 @@ void layout_link_names(const struct layout *was, struct layout *next);
 /* Completes `next`, whose columns are linked, as the successor of `was`. */
 void layout_succeed(const struct layout *was, struct layout *next,
 		    struct arena *arena);
-/* Links a layout without a predecessor to the definition, by name. */
-void layout_adopt(struct layout *l);
+/* Links a layout without a predecessor to the definition, by name. A field
+ * whose name is gone gets the column that Side.column_ids identifies, unless
+ * schema_id is 0. */
+void layout_adopt(struct layout *l, uint64_t schema_id);
 /* The definition agrees: forgets the changes and assigns the fields by name. */
 void layout_accept(struct layout *l);
 /* The table has a successor, whose fields are in another order. Assigns them

@@ -187,7 +187,7 @@ void tracker_observe(struct tracker *t, size_t i, const struct layout *catalog,
 	if (table->layout.n == 0) {
 		copy_layout(&table->layout, &table->catalog,
 			    &table->layout_arena);
-		layout_adopt(&table->layout);
+		layout_adopt(&table->layout, catalog->schema_id);
 		table->provisional_until = place;
 		review_table(t, table);
 	}

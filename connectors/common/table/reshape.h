@@ -23,6 +23,14 @@ Synod__Definition__Table *reshape_copy(const Synod__Definition__Table *t,
 int reshape_follow(Synod__Definition__Table *t, Synod__Definition__Side *side,
 		   const struct capture_shape *shape, struct arena *arena,
 		   struct err *e);
+/* The low bits of a Side.column_ids entry, which identify the column. */
+enum { COLUMN_NUMBER_BITS = 12 };
+/* The Side.column_ids entry for a column of the table with this
+ * connector_schema.id. */
+static inline uint32_t reshape_column_id(uint64_t schema_id, uint32_t number)
+{
+	return (uint32_t)schema_id << COLUMN_NUMBER_BITS | number;
+}
 /* The value of Side.last_column_id for these columns. */
 uint32_t reshape_last_column_id(const struct connector_schema *schema);
 /* Was the column with this ID added after the side's last reported shape? */

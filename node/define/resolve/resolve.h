@@ -118,9 +118,6 @@ struct merged_table {
 	const Synod__Definition__Table *table;
 };
 
-/* The low bits of a Side.column_ids entry, which identify the column. */
-enum { COLUMN_NUMBER_BITS = 12 };
-
 /* -- resolve.c ------------------------------------------------------------- */
 /* Builds c->out and the statements that create missing tables. Returns false if
  * it has reported a problem in the file. An unreachable connection sets

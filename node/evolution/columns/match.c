@@ -21,9 +21,11 @@ struct column_matching {
 	struct reshaping_match *fields;
 };
 
+/* A source's IDs date from the table's join, and are not kept up to date. */
 static uint32_t recorded_id(const Synod__Definition__Side *s, size_t field)
 {
-	return field < s->n_column_ids ? s->column_ids[field] : 0;
+	return !s->is_source && field < s->n_column_ids ? s->column_ids[field]
+							: 0;
 }
 
 /* -- the source's names ---------------------------------------------------- */

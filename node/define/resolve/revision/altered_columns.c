@@ -349,10 +349,20 @@ static void finish_field(struct table_work *w, size_t field,
 			out->aliases[out->n_aliases++] = was->aliases[i];
 }
 
+/* A migration may rename a column before the capture first sees the table. */
+static bool is_joining(const struct table_work *w)
+{
+	const Synod__Definition__Sync *s = w->c->only_sync;
+
+	return w->c->env->level >= LEVEL_DEPLOYS && s &&
+	       !lookup_table_named(s, w->sides[0].schema.table);
+}
+
 static void record_column_ids(struct table_work *w, size_t side,
 			      Synod__Definition__Side *out)
 {
-	if (out->is_source || !w->fields[0].columns[side]->id ||
+	if ((out->is_source && !is_joining(w)) ||
+	    !w->fields[0].columns[side]->id ||
 	    w->sides[side].connection->stand_in ||
 	    w->sides[side].connection->connector->traits.has_documents)
 		return;
@@ -599,5 +609,5 @@ uint32_t altered_column_id(const struct connector_schema *schema,
 	const uint32_t number =
 		c->id ? c->id : (uint32_t)(c - schema->columns) + 1;
 
-	return (uint32_t)schema->id << COLUMN_NUMBER_BITS | number;
+	return reshape_column_id(schema->id, number);
 }
