@@ -78,7 +78,8 @@ class Delivery(Story):
         self.pause()
         self.erase(1, 2)
         a.sql("DELETE FROM person WHERE id = 2; INSERT INTO person VALUES (2, 'newcomer')")
-        self.wait_logged("newcomer")
+        # `log rows` hides the new row if its entry also has the delete of the erased one.
+        wait_until(lambda: "erased_key_reused" in str(self.cluster.ctl("events")), "the new row")
         for side in (b, c):
             side.sql(f"UPDATE person SET name = '{MARKER} {side.name}'")
         self.cluster.ctl("sync", "resume", "s")
