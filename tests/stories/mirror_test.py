@@ -138,14 +138,14 @@ class DdlLink(Link):
 
 
 class CaptureLink(Link):
-    """Calls on_start() when a PostgreSQL capture starts, before it reads the catalog."""
+    """Calls on_start() when a capture starts, before it reads the catalog."""
 
     def __init__(self, sandbox, port, on_start):
         self.on_start = on_start
         super().__init__(sandbox, port)
 
     def intercept(self, data, source, target):
-        if b"pg_stat_get_activity(active_pid)" in data:
+        if b"pg_stat_get_activity(active_pid)" in data or b"@@GLOBAL.binlog_row_image" in data:
             self.on_start()
         return data
 
@@ -409,6 +409,72 @@ class Mirror(SchemaStory):
         self.rename_before_capture(TWO_WAY + DROPS, "ADD note text",
                                    "INSERT INTO late VALUES (2, '2', 2)")
         self.wait_equal(lambda: self.a.sql("SELECT new FROM late ORDER BY id"), [("1",), ("2",)])
+
+    def migrate_before_capture(self, servers, shape, change, is_applied=False):
+        """Changes a table between its revision and its capture. It joins by itself, or by a
+        `config apply`. In a bidirectional sync, b writes the column `old` first."""
+        def count_revisions():
+            return len(self.cluster.ctl("config", "history")["result"])
+
+        def has_joined():
+            if is_applied:
+                return n_revisions and count_revisions() > n_revisions[0]
+            return "late is added" in self.cluster.run("config", "history").stdout
+
+        def migrate():
+            if done or not has_joined():
+                return
+            if "between" in shape:
+                self.b.sql("INSERT INTO late VALUES (2, '2')")
+            self.a.sql(f"ALTER TABLE late {change}")
+            done.append(True)
+
+        done, n_revisions = [], []
+        self.open(*servers)
+        link = CaptureLink(self.sandbox, self.a.server.port, migrate)
+        self.cluster = Cluster(self)
+        if "between" in shape:
+            self.set_up(self.a, self.define(shape))
+        text = self.define(shape).replace(self.a.connection(), self.a.connection(port=link.port))
+        self.cluster.apply(text.replace("tables: all", "tables: [author, book]") if is_applied
+                           else text)
+        self.expect_equal()
+        self.a.sql("""CREATE TABLE late (id int PRIMARY KEY, old text);
+                      INSERT INTO late VALUES (1, '1')""")
+        if is_applied:
+            n_revisions.append(count_revisions())
+            self.cluster.apply(text, wait=False)
+        wait_until(lambda: done, "the migration")
+
+    def check_hidden_rename(self, *servers, is_applied=False):
+        self.migrate_before_capture(servers, TWO_WAY + DROPS, "RENAME COLUMN old TO new", is_applied)
+        wait_until(lambda: "cannot tell" in self.cluster.run("schema", "pending").stdout,
+                   "the question")
+        wait_until(lambda: len(self.b.sql("SELECT * FROM late WHERE id = 2")[0]) == 3,
+                   "the new column beside the old one")
+        self.b.sql("UPDATE late SET new = old WHERE id = 2")
+        change = self.cluster.run("schema", "pending", "-o", "name").stdout.split()[0]
+        self.cluster.ctl("schema", "approve", change, "--yes")
+        self.wait_equal(lambda: self.a.sql("SELECT new FROM late ORDER BY id"), [("1",), ("2",)])
+        self.expect_equal("the approval")
+        self.expect_no_person()
+
+    def test_hidden_rename_of_a_new_table_waits(self):
+        self.check_hidden_rename(Mariadb(self), Mariadb(self))
+
+    def test_hidden_rename_of_an_applied_table_waits(self):
+        self.check_hidden_rename(Postgres(self), is_applied=True)
+
+    def test_hidden_rename_needs_no_person_in_one_direction(self):
+        self.migrate_before_capture([Mariadb(self)], ONE_WAY + DROPS, "RENAME COLUMN old TO new")
+        self.expect_equal("the renamed column")
+        self.expect_no_person()
+
+    def test_new_table_has_a_certain_drop_before_its_capture(self):
+        self.migrate_before_capture([Postgres(self)], TWO_WAY + DROPS, "DROP old, ADD new text")
+        self.wait_equal(lambda: self.a.value("SELECT count(*) FROM late"), "2")
+        self.expect_equal("the replaced column")
+        self.expect_no_person()
 
     def join_narrow_table(self, shape):
         self.start(shape)

@@ -418,23 +418,26 @@ static bool has_wider_key(const struct layout *l)
 	return n_defined && n_own > n_defined && !l->table->side->has_old_key;
 }
 
-/* Gives the field the column that has been renamed since it was defined. */
-static void claim_renamed(struct layout *l, size_t field, uint64_t schema_id)
+/* Gives a field whose name is gone the column that has its recorded ID. Returns
+ * false if it stays unknown whether the column was renamed or dropped. */
+static bool trace_column(struct layout *l, size_t field, uint64_t schema_id)
 {
 	const Synod__Definition__Side *side = l->table->side;
+	const uint32_t id =
+		field < side->n_column_ids ? side->column_ids[field] : 0;
+	const uint32_t number = id & ((1U << COLUMN_NUMBER_BITS) - 1);
 
-	if (!schema_id || field >= side->n_column_ids || !is_awaited(l, field))
-		return;
-	for (size_t i = 0; i < l->n; i++) {
-		struct layout_column *c = &l->columns[i];
+	if (!schema_id || !id || reshape_column_id(schema_id, number) != id)
+		return false;
+	struct layout_column *c = layout_find_id(l, number);
 
-		if (reshape_column_id(schema_id, c->column.id) !=
-			    side->column_ids[field] ||
-		    layout_is_defined(l, c->column.name))
-			continue;
-		c->field = (uint32_t)field + 1;
-		c->link.known_as = defined_name(l, field);
-	}
+	if (!c)
+		return true;
+	if (layout_is_defined(l, c->column.name))
+		return false;
+	c->field = (uint32_t)field + 1;
+	c->link.known_as = defined_name(l, field);
+	return true;
 }
 
 void layout_adopt(struct layout *l, uint64_t schema_id)
@@ -443,10 +446,9 @@ void layout_adopt(struct layout *l, uint64_t schema_id)
 	bool is_any_missing = false;
 
 	layout_accept(l);
-	for (size_t i = 0; i < l->table->table->n_fields; i++) {
-		claim_renamed(l, i, schema_id);
-		is_any_missing |= is_awaited(l, i) && !layout_is_expected(l, i);
-	}
+	for (size_t i = 0; i < l->table->table->n_fields; i++)
+		if (is_awaited(l, i) && !trace_column(l, i, schema_id))
+			is_any_missing |= !layout_is_expected(l, i);
 	for (size_t i = 0; i < side->n_ignored; i++)
 		is_any_missing |= side->ignored[i][0] &&
 				  !layout_find(l, side->ignored[i]);
@@ -551,7 +553,7 @@ static bool has_unknown_name(const struct layout *l,
 /*
  * Reports a column whose addition the stream has not reached, so that it is not
  * taken for a dropped one. Synod may have renamed it since adding it. If the
- * catalog allows for that, a later report decides.
+ * catalog allows for that, a later report decides. Otherwise it is gone.
  */
 static void report_awaited(const struct layout *l, const struct layout *catalog,
 			   size_t field, struct capture_shape *shape)
@@ -570,6 +572,8 @@ static void report_awaited(const struct layout *l, const struct layout *catalog,
 			reshape_recorded_column(record);
 
 		add_to_shape(shape, &added, link);
+	} else {
+		shape->lacks_unseen = true;
 	}
 }
 

@@ -81,8 +81,7 @@ void layout_link_names(const struct layout *was, struct layout *next);
 void layout_succeed(const struct layout *was, struct layout *next,
 		    struct arena *arena);
 /* Links a layout without a predecessor to the definition, by name. A field
- * whose name is gone gets the column that Side.column_ids identifies, unless
- * schema_id is 0. */
+ * whose name is gone is traced by Side.column_ids, unless schema_id is 0. */
 void layout_adopt(struct layout *l, uint64_t schema_id);
 /* The definition agrees: forgets the changes and assigns the fields by name. */
 void layout_accept(struct layout *l);

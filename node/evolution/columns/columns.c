@@ -55,8 +55,21 @@ static void inherit_guards(struct reshaping *r, size_t side, const char *name,
 	}
 }
 
+/* Would a mirror drop a column that its capture has never seen? It may have
+ * been renamed, and the other sides may have values that only they hold. */
+static bool may_drop_writes(const struct reshaping *r, size_t side,
+			    const struct capture_shape *shape)
+{
+	const Synod__Definition__Sync *sync = r->v->sync;
+
+	return r->v->env->level >= LEVEL_DEPLOYS && shape->lacks_unseen &&
+	       sync->is_two_way && sync->allows_drops &&
+	       sync->mirrored_id == r->t->sides[side]->connection_id;
+}
+
 /* Treating a rename as a drop and an addition only costs a backfill, unless a
- * rule belonged to the column or a target cannot be backfilled. */
+ * rule belonged to the column, a target cannot be backfilled, or the drop would
+ * lose another side's writes. */
 static void doubt_column(struct reshaping *r, size_t side,
 			 const struct capture_shape *shape,
 			 Synod__Definition__Column *record)
@@ -74,7 +87,8 @@ static void doubt_column(struct reshaping *r, size_t side,
 		if (reshaping_is_linked(shape, was->columns[i]))
 			continue;
 		inherit_guards(r, side, was->columns[i], record);
-		matters |= reshaping_has_rule(t, f) || lookup_rowless(t);
+		matters |= reshaping_has_rule(t, f) || lookup_rowless(t) ||
+			   may_drop_writes(r, side, shape);
 	}
 	if (!matters && record->n_formers == 0)
 		return;
