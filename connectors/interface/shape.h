@@ -41,10 +41,6 @@ struct capture_shape {
 	bool is_key_changed;      /* that key has other columns than before */
 	/* The table was renamed. Only table_id and schema.table are set. */
 	bool is_renamed;
-	/* It lacks a defined column that the capture has never seen. The table
-	 * was altered before the capture first read it, or SQLite rebuilt it.
-	 */
-	bool lacks_unseen;
 };
 
 /* Returns a deep copy in the arena. */

@@ -5,6 +5,7 @@ import re
 import subprocess
 
 from harness import Cluster, Mariadb, Postgres, SqlError, Story, main, wait_until
+from lost_position_test import purge_binlog
 from soak.lab.link import Link
 
 POSTGRES_SCHEMA = """
@@ -448,6 +449,10 @@ class Mirror(SchemaStory):
 
     def check_hidden_rename(self, *servers, is_applied=False):
         self.migrate_before_capture(servers, TWO_WAY + DROPS, "RENAME COLUMN old TO new", is_applied)
+        self.decide_rename()
+
+    def decide_rename(self):
+        """Only b has row 2's value, which the guide's steps must keep."""
         wait_until(lambda: "cannot tell" in self.cluster.run("schema", "pending").stdout,
                    "the question")
         wait_until(lambda: len(self.b.sql("SELECT * FROM late WHERE id = 2")[0]) == 3,
@@ -464,6 +469,20 @@ class Mirror(SchemaStory):
 
     def test_hidden_rename_of_an_applied_table_waits(self):
         self.check_hidden_rename(Postgres(self), is_applied=True)
+
+    def test_hidden_rename_in_a_purged_binlog_waits(self):
+        self.open(Mariadb(self), Mariadb(self))
+        self.a.sql("""CREATE TABLE late (id int PRIMARY KEY, old text);
+                      INSERT INTO late VALUES (1, '1')""")
+        self.start(TWO_WAY + DROPS)
+        self.expect_equal()
+        self.cluster.kill("n1")
+        self.a.sql("ALTER TABLE late RENAME COLUMN old TO new")
+        purge_binlog(self.a)
+        self.b.sql("INSERT INTO late VALUES (2, '2')")
+        self.cluster.start("n1")
+        self.cluster.wait_ready()
+        self.decide_rename()
 
     def test_hidden_rename_needs_no_person_in_one_direction(self):
         self.migrate_before_capture([Mariadb(self)], ONE_WAY + DROPS, "RENAME COLUMN old TO new")

@@ -553,7 +553,7 @@ static bool has_unknown_name(const struct layout *l,
 /*
  * Reports a column whose addition the stream has not reached, so that it is not
  * taken for a dropped one. Synod may have renamed it since adding it. If the
- * catalog allows for that, a later report decides. Otherwise it is gone.
+ * catalog allows for that, a later report decides.
  */
 static void report_awaited(const struct layout *l, const struct layout *catalog,
 			   size_t field, struct capture_shape *shape)
@@ -572,8 +572,6 @@ static void report_awaited(const struct layout *l, const struct layout *catalog,
 			reshape_recorded_column(record);
 
 		add_to_shape(shape, &added, link);
-	} else {
-		shape->lacks_unseen = true;
 	}
 }
 

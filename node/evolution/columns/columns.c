@@ -55,15 +55,14 @@ static void inherit_guards(struct reshaping *r, size_t side, const char *name,
 	}
 }
 
-/* Would a mirror drop a column that its capture has never seen? It may have
- * been renamed, and the other sides may have values that only they hold. */
-static bool may_drop_writes(const struct reshaping *r, size_t side,
-			    const struct capture_shape *shape)
+/* Would a mirror repeat this side's drop of a column without approval? The
+ * other sides may have values in it that only they hold. */
+static bool may_drop_writes(const struct reshaping *r, size_t side)
 {
 	const Synod__Definition__Sync *sync = r->v->sync;
 
-	return r->v->env->level >= LEVEL_DEPLOYS && shape->lacks_unseen &&
-	       sync->is_two_way && sync->allows_drops &&
+	return r->v->env->level >= LEVEL_DEPLOYS && sync->is_two_way &&
+	       sync->allows_drops &&
 	       sync->mirrored_id == r->t->sides[side]->connection_id;
 }
 
@@ -88,7 +87,7 @@ static void doubt_column(struct reshaping *r, size_t side,
 			continue;
 		inherit_guards(r, side, was->columns[i], record);
 		matters |= reshaping_has_rule(t, f) || lookup_rowless(t) ||
-			   may_drop_writes(r, side, shape);
+			   may_drop_writes(r, side);
 	}
 	if (!matters && record->n_formers == 0)
 		return;
