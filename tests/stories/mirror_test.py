@@ -395,6 +395,8 @@ class Mirror(SchemaStory):
         self.a.sql("""CREATE TABLE late (id int PRIMARY KEY, old text, n int);
                       INSERT INTO late VALUES (1, '1', 1)""")
         wait_until(lambda: copies, "the migration")
+        if write_on_b:
+            self.wait_equal(lambda: self.a.value("SELECT count(*) FROM late"), "2")
         self.expect_equal("the renamed column")
         self.expect_no_person()
         # A one-way mirror would hide a drop and an addition by rebuilding the table.
