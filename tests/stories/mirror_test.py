@@ -3,6 +3,7 @@ products' own dump programs."""
 
 import re
 import subprocess
+import threading
 
 from harness import Cluster, Mariadb, Postgres, SqlError, Story, main, wait_until
 from lost_position_test import purge_binlog
@@ -321,6 +322,31 @@ class Mirror(SchemaStory):
         self.a.sql("CREATE TABLE late (id int PRIMARY KEY, author_id bigint)")
         wait_until(lambda: self.a.sql("SHOW INDEX FROM late WHERE non_unique"), "the migration")
         self.a.sql("INSERT INTO late VALUES (1, 2)")
+        self.expect_equal("the new table")
+        self.expect_no_person()
+
+    def test_new_table_cascades_from_a_renamed_column(self):
+        """The table is created before capture has seen the rename, so its copy lacks the key."""
+        may_capture = threading.Event()
+        may_capture.set()
+        self.addCleanup(may_capture.set)
+        self.open(Mariadb(self))
+        link = CaptureLink(self.sandbox, self.a.server.port, may_capture.wait)
+        self.cluster = Cluster(self)
+        self.cluster.apply(self.define(ONE_WAY).replace(
+            self.a.connection(), self.a.connection(port=link.port)))
+        self.expect_equal()
+        self.cluster.kill("n1")
+        may_capture.clear()
+        self.a.sql("""CREATE TABLE late (id int PRIMARY KEY, book_id bigint,
+                          FOREIGN KEY (book_id) REFERENCES book (id) ON DELETE CASCADE);
+                      INSERT INTO late VALUES (1, 1), (2, 2), (3, 3);
+                      ALTER TABLE book RENAME COLUMN id TO number""")
+        self.cluster.start("n1")
+        wait_until(lambda: "late is excluded" in self.cluster.logs(), "the exclusion")
+        may_capture.set()
+        wait_until(lambda: self.b.sql("SELECT * FROM late"), "the table's rows")
+        self.a.sql("DELETE FROM book WHERE number = 1")
         self.expect_equal("the new table")
         self.expect_no_person()
 

@@ -195,9 +195,15 @@ static void report_checked_cascade(struct compile *c,
 		->table = child->side->table;
 }
 
+static bool is_one_way_mirror(const Synod__Definition__Sync *s)
+{
+	return s && s->mirrored_id && !s->is_two_way;
+}
+
 /* A one-way mirror adds a missing foreign key itself, and then resynchronizes
  * the table. See resolve/create/late_keys.c. So does any sync
- * for the copy that is to replace a table. */
+ * for the copy that is to replace a table. A table that joins a running mirror
+ * need not be new: an earlier attempt may have created it without the key. */
 static bool is_added_later(const struct compile *c,
 			   const struct compile_connection *k,
 			   const struct connector_table *child,
@@ -205,11 +211,12 @@ static bool is_added_later(const struct compile *c,
 {
 	const Synod__Definition__Sync *s =
 		lookup_sync_of(c->out, key->child_id);
+	const bool is_new =
+		s && child->side->is_created &&
+		(is_one_way_mirror(s) || rebuild_is_copy(child->side->table));
 
-	return s &&
-	       ((s->mirrored_id && !s->is_two_way) ||
-		rebuild_is_copy(child->side->table)) &&
-	       child->side->is_created && k->connector->alter.read &&
+	return (is_new || is_one_way_mirror(c->only_sync)) &&
+	       k->connector->alter.read &&
 	       k->connector->kind != NATIVE_SQLITE &&
 	       compile_table_of(k, key->parent_id);
 }
