@@ -2,9 +2,12 @@
 or a notice says that it has not."""
 
 import os
+import re
 import signal
 
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
+from mirror_test import DROPS, ONE_WAY, TWO_WAY, SchemaStory, list_tables
+from soak.lab.link import Link
 
 TABLES = ("first", "second", "kept")
 
@@ -206,6 +209,113 @@ syncs:
         wait_until(lambda: "public.t1" not in cluster.run("sync", "show", "s").stdout,
                    "t1 to leave the sync")
         self.assertEqual(cluster.ctl("sync", "show", "s")["summary"].get("notices", []), [])
+
+
+class ReadLink(Link):
+    """Runs a migration just before the first request that reads the rows of the table `late`."""
+
+    def __init__(self, sandbox, db):
+        self.db, self.migration = db, None
+        super().__init__(sandbox, db.server.port)
+
+    def intercept(self, data, source, target):
+        if self.migration and re.search(rb"(?is)from \S*late\b.* order by ", data):
+            migration, self.migration = self.migration, None
+            self.db.sql(migration)
+        return data
+
+
+class DroppedInMirror(SchemaStory):
+    def start_linked(self, shape, *servers):
+        self.open(*servers)
+        self.link, self.cluster = ReadLink(self.sandbox, self.a), Cluster(self)
+        text = self.define(shape)
+        if "between" in shape:
+            self.set_up(self.a, text)
+        self.cluster.apply(text.replace(self.a.connection(), self.a.connection(port=self.link.port)))
+        self.expect_equal()
+
+    def create_late(self):
+        self.a.sql("""CREATE TABLE late (id int PRIMARY KEY, n int NOT NULL, book_id bigint,
+                                         FOREIGN KEY (book_id) REFERENCES book (id));
+                      INSERT INTO late VALUES (1, 1, 1)""")
+
+    def migrate_during_load(self, migration):
+        self.link.migration = migration
+        self.create_late()
+        wait_until(lambda: "schema_pending" in self.cluster.logs() or "renamed" in self.cluster.logs(),
+                   "the migration to be noticed")
+        self.assertIsNone(self.link.migration)
+
+    def expect_drop(self):
+        self.wait_equal(lambda: list_tables(self.b), ["author"])
+        self.expect_equal("the drops")
+        self.expect_no_person()
+
+    def approve_drop(self):
+        # An approval is refused if it overlaps this revision.
+        wait_until(lambda: "tables_left_out" in self.cluster.logs(), "late to be excluded")
+        self.assertIn("late", list_tables(self.b))
+        self.cluster.ctl("schema", "approve", self.pending()[0]["id"], "--yes")
+        self.expect_equal("the approval")
+        self.expect_no_person()
+
+    def drop_during_load(self, shape, *servers):
+        self.start_linked(shape + DROPS, *servers)
+        self.migrate_during_load("DROP TABLE late, book")
+        self.expect_drop()
+
+    def test_load_two_way(self):
+        self.drop_during_load(TWO_WAY, Postgres(self))
+
+    def test_load_two_way_in_mariadb(self):
+        self.drop_during_load(TWO_WAY, Mariadb(self), Mariadb(self))
+
+    def test_load_one_way(self):
+        self.drop_during_load(ONE_WAY, Postgres(self))
+
+    def test_resynchronization_two_way(self):
+        self.start_linked(TWO_WAY + DROPS, Postgres(self))
+        self.create_late()
+        self.expect_equal()
+        self.link.migration = "DROP TABLE late, book"
+        publication = self.a.value("SELECT pubname FROM pg_publication")
+        self.a.sql(f"ALTER PUBLICATION {publication} DROP TABLE late")
+        self.expect_drop()
+
+    def test_rename_during_a_load_is_no_drop(self):
+        self.start_linked(TWO_WAY + DROPS, Postgres(self))
+        self.migrate_during_load("ALTER TABLE late RENAME TO later")
+        self.expect_equal("the rename")
+        self.expect_no_person()
+        self.assertNotIn("step=drop", self.cluster.logs())
+
+    def test_drop_during_a_load_waits_for_approval(self):
+        self.start_linked(TWO_WAY, Postgres(self))
+        self.migrate_during_load("DROP TABLE late")
+        self.approve_drop()
+
+    def test_stopped_table_waits_for_approval(self):
+        """No capture can say whether it was renamed, and b may have rows that a lacks."""
+        self.start_linked(TWO_WAY + DROPS, Postgres(self))
+        self.create_late()
+        self.expect_equal()
+        self.b.sql("CREATE VIEW prevents_rebuild AS TABLE late")
+        self.a.sql("ALTER TABLE late ALTER id TYPE text; INSERT INTO late VALUES ('y', 2)")
+        wait_until(lambda: "schema_pending" in self.cluster.logs(), "late to stop")
+        self.a.sql("DROP TABLE late")
+        self.b.sql("DROP VIEW prevents_rebuild")
+        self.approve_drop()
+
+    def test_last_changes_cannot_be_captured(self):
+        self.start_linked(TWO_WAY + DROPS, Postgres(self))
+        self.create_late()
+        self.expect_equal()
+        self.cluster.kill("n1")
+        self.a.sql("""ALTER TABLE late DROP id, ADD id text NOT NULL DEFAULT 'x' PRIMARY KEY;
+                      INSERT INTO late (id, n) VALUES ('y', 2); DROP TABLE late, book""")
+        self.cluster.start("n1")
+        self.expect_drop()
 
 
 if __name__ == "__main__":

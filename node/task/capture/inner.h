@@ -190,6 +190,8 @@ struct capture {
 	struct capture_flow flow;
 	struct capture_pause *pauses;
 	size_t n_pauses;
+	/* The missing table for which the source was restarted, or 0. */
+	uint32_t absent_id;
 	uint32_t checked_writer; /* the apply task of the latest foreign echo */
 	bool is_clock_off;       /* the source's times say nothing */
 	int64_t clock_look_us;   /* not before */
@@ -364,7 +366,8 @@ int capture_spans_step(struct capture *c, struct err *e);
 
 /* -- capture/pause.c: tables that cannot go on ----------------------------- */
 /* Leave the table that an ERR_SCHEMA is about out and have it paused. False: it
- * is about none. */
+ * is about none. The caller must restart the source, because a table that has
+ * just vanished is left to that start. */
 bool capture_pause_named(struct capture *c, const struct err *e);
 void capture_pause_table(struct capture *c, const struct connector_table *table,
 			 const struct err *e);

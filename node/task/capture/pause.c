@@ -6,6 +6,8 @@
 #include "base/shell.h"
 #include "cluster/core/control/command.h"
 #include "cluster/core/delivery/hold.h"
+#include "connectors/common/stream/dropped.h"
+#include "connectors/interface/connector.h"
 #include "node/task/capture/inner.h"
 #include "node/task/viewer/reason.h"
 #include "proto/definition.pb-c.h"
@@ -96,18 +98,51 @@ bool capture_pause_named(struct capture *c, const struct err *e)
 	return true;
 }
 
+/* Does the error hide that the source no longer has the table? A statement that
+ * meets a DROP or a RENAME fails like one that meets any other migration. */
+static bool hides_absence(const struct capture *c,
+			  const struct connector_table *table,
+			  const struct err *e)
+{
+	const struct connector *k = c->spec->connector;
+	struct connector_schema schema;
+	struct arena arena;
+
+	if (e->about.is_away || !task_is_of_table(e->code) ||
+	    k->kind == NATIVE_NONE || !k->describe)
+		return false;
+	arena_init(&arena, 4096);
+	const int rc = k->describe(&c->spec->target, table->side->table, &arena,
+				   &schema, &(struct err){0});
+
+	arena_free(&arena);
+	return rc == ERR_NOTFOUND;
+}
+
 void capture_pause_table(struct capture *c, const struct connector_table *table,
 			 const struct err *e)
 {
 	const struct connector_table *t = NULL;
+	struct err why = *e;
 
+	/* Only a start tells a drop from a rename, and a paused table has none.
+	 * If the error recurs after it, the table was dropped and its last
+	 * changes cannot be read. */
+	if (hides_absence(c, table, e)) {
+		if (c->absent_id != table->table->id) {
+			c->absent_id = table->table->id;
+			return;
+		}
+		(void)dropped_report(table, NULL, &why);
+	}
+	c->absent_id = 0;
 	/* What becomes of a new column each sync says for itself. */
 	if (e->about.is_news) {
-		want_pause(c, table->table->id, e);
+		want_pause(c, table->table->id, &why);
 		return;
 	}
 	while ((t = capture_form_next(c, table->side->table, e, t)))
-		want_pause(c, t->table->id, e);
+		want_pause(c, t->table->id, &why);
 }
 
 void capture_pause_all(struct capture *c, const struct err *e)
