@@ -295,6 +295,13 @@ class DroppedInMirror(SchemaStory):
         self.migrate_during_load("DROP TABLE late")
         self.approve_drop()
 
+    def test_new_table_without_columns(self):
+        """That is how a table looks if it is dropped between two queries of the catalog."""
+        self.start_linked(ONE_WAY + DROPS, Postgres(self))
+        self.b.sql("CREATE TABLE late (id int)")
+        self.a.sql("CREATE TABLE late ()")
+        wait_until(lambda: "no column to replicate" in self.cluster.logs(), "late to be excluded")
+
     def test_stopped_table_waits_for_approval(self):
         """No capture can say whether it was renamed, and b may have rows that a lacks."""
         self.start_linked(TWO_WAY + DROPS, Postgres(self))

@@ -646,6 +646,10 @@ Synod__Definition__Table *resolve_table_entry(struct compile *c,
 		table_adopt_key(&w);
 	if (!w.is_bad)
 		table_find_key(&w);
+	/* A table that is dropped while it is described looks like this too. */
+	if (!w.is_bad && w.n_fields == 0)
+		table_report(&w, t->node->place, PROBLEM_REFERENCE,
+			     "the table has no column to replicate");
 	table_take_references(&w);
 	pairing_add_columns(&w);
 	if (w.is_bad)
