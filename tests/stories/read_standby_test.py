@@ -237,8 +237,11 @@ class Reads(StandbyStory):
         self.wait_loaded()
         self.assertEqual(self.cluster.run("sync", "compare", "s").returncode, 0)
         wait_until(lambda: self.rows_read(standby) >= self.n_still, "the scan")
-        self.copy.sql("DELETE FROM still WHERE id = 77")
+        # A delete, or an edit of a row that was written last, would be noticed
+        # and repaired before the comparison has confirmed it.
+        self.copy.sql("UPDATE still SET body = 'edited' WHERE id = 77")
         self.assertEqual(self.cluster.run("sync", "compare", "s").returncode, 6)
+        self.assertNotIn("standby_unusable", self.cluster.logs())
 
     def test_verification_with_paused_replay(self):
         """The standby and the target agree, and the primary differs from both."""
