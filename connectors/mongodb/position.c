@@ -121,6 +121,13 @@ uint64_t mongodb_token_time(struct bytes token)
 	return strtoull(digits + TOKEN_TYPE_DIGITS, NULL, 16);
 }
 
+bool mongodb_token_has_id(struct bytes token)
+{
+	static const char name[] = "5F696400"; /* "_id" and its NUL */
+
+	return token.len && memmem(token.data, token.len, name, strlen(name));
+}
+
 /* Tokens are compared as text, and the server writes them in upper case. */
 static bool take_hex(struct value_buf *out, const char *text)
 {

@@ -37,6 +37,8 @@ void mongodb_position_free(struct mongodb_position *p);
 
 /* The cluster time of a resume token; 0 if it is not one. */
 uint64_t mongodb_token_time(struct bytes token);
+/* False: the token contains no document's _id, like that of an idle stream. */
+bool mongodb_token_has_id(struct bytes token);
 /* Moves p to a token that another reader has stored: its `_data`, or the whole
  * token as BSON in base64. ERR_INVALID: it is neither. */
 int mongodb_position_after(struct mongodb_position *p, const char *token,

@@ -16,7 +16,9 @@ enum {
 
 #define STREAM_COLLECTION "$cmd.aggregate"
 
-static void append_start(bson_t *stage, const struct mongodb_position *from)
+/* `type_bits` is empty if the token has none. */
+static void append_start(bson_t *stage, const struct mongodb_position *from,
+			 struct bytes type_bits)
 {
 	bson_t token;
 
@@ -28,6 +30,9 @@ static void append_start(bson_t *stage, const struct mongodb_position *from)
 	BSON_APPEND_DOCUMENT_BEGIN(stage, "startAfter", &token);
 	bson_append_utf8(&token, "_data", -1, (const char *)from->token.data,
 			 (int)from->token.len);
+	if (type_bits.len)
+		BSON_APPEND_BINARY(&token, "_typeBits", BSON_SUBTYPE_BINARY,
+				   type_bits.data, (uint32_t)type_bits.len);
 	bson_append_document_end(stage, &token);
 }
 
@@ -117,14 +122,15 @@ static bson_t *make_description(const struct mongodb_watch *watch)
 /* clang-format on */
 
 static bson_t *make_command(const struct mongodb_watch *watch,
-			    const struct mongodb_position *from)
+			    const struct mongodb_position *from,
+			    struct bytes type_bits)
 {
 	bson_t stage = BSON_INITIALIZER;
 	bson_t *filter = watch->filter ? bson_copy(watch->filter)
 				       : make_filter(watch, from->time);
 	bson_t *description = make_description(watch);
 
-	append_start(&stage, from);
+	append_start(&stage, from, type_bits);
 	if (watch->wants_after)
 		BSON_APPEND_UTF8(&stage, "fullDocument", "whenAvailable");
 	if (watch->wants_before)
@@ -180,20 +186,110 @@ static int run_command(struct mongodb_stream *s, bson_t *command,
 	return rc == ERR_DATA ? err_reword(e, ERR_SYSTEM, "%s", e->text) : rc;
 }
 
+static void kill_cursor(struct mongodb_stream *s)
+{
+	mongodb_cursor_kill(
+		s->client,
+		&(struct mongodb_cursor){.id = s->cursor_id,
+					 .collection = STREAM_COLLECTION});
+	s->cursor_id = 0;
+}
+
+/* Asks for the token of the first event that is not before the position. The
+ * last stage is that of make_command(), so that the tokens have one format. */
+static bson_t *make_token_query(const struct mongodb_position *from)
+{
+	bson_t range = BSON_INITIALIZER;
+
+	bson_append_utf8(&range, "$gte", -1, (const char *)from->token.data,
+			 (int)from->token.len);
+	/* clang-format off */
+	bson_t *command = BCON_NEW("aggregate", BCON_INT32(1),
+		"pipeline", "[",
+			"{", "$changeStream", "{", "startAtOperationTime",
+				BCON_TIMESTAMP((int32_t)(from->time >> 32),
+					       (int32_t)from->time), "}", "}",
+			"{", "$match", "{", "_id._data", BCON_DOCUMENT(&range), "}", "}",
+			"{", "$project", "{", "_id", BCON_INT32(1), "}", "}",
+			"{", "$changeStreamSplitLargeEvent", "{", "}", "}", "]",
+		"cursor", "{", "batchSize", BCON_INT32(1), "}");
+	/* clang-format on */
+
+	bson_destroy(&range);
+	return command;
+}
+
+static struct bytes reply_text(const struct mongodb_stream *s, const char *path)
+{
+	bson_iter_t it;
+
+	return bytes_of_text(
+		element_find(s->reply, path, &it) ? element_text(&it) : "");
+}
+
+/* A token's _data contains the _id of its document, but the types of the
+ * numbers in it are in _typeBits. Without those, the server reads each number
+ * as an int32: it rejects a fraction, and does not find the event of a large
+ * integer (ResumeToken::getData() in MongoDB's resume_token.cpp). A position
+ * stores only _data, so this reads the rest from the event. `out` borrows from
+ * the reply, and stays empty if the oplog does not have the event. */
+static int find_type_bits(struct mongodb_stream *s,
+			  const struct mongodb_position *from,
+			  struct bytes *out, struct err *e)
+{
+	struct mongodb_cursor cursor;
+	bson_iter_t bits;
+	const int rc = run_command(s, make_token_query(from), &cursor, e);
+
+	if (rc)
+		return rc;
+	kill_cursor(s);
+	const struct bytes found =
+		reply_text(s, "cursor.firstBatch.0._id._data");
+	const struct bytes end =
+		reply_text(s, "cursor.postBatchResumeToken._data");
+
+	/* A new primary can learn late what a majority has committed. */
+	if (!found.len && mongodb_token_time(end) <= from->time)
+		return err_set(
+			e, ERR_BUSY,
+			"the primary has not committed the replication position yet");
+	if (bytes_compare(found, value_buf_view(&from->token)) == 0 &&
+	    element_find(s->reply, "cursor.firstBatch.0._id._typeBits", &bits))
+		*out = element_binary(&bits);
+	return 0;
+}
+
 int mongodb_stream_open(struct mongodb_stream *s, struct mongodb_client *c,
 			const struct mongodb_watch *watch,
 			const struct mongodb_position *from, struct err *e)
 {
 	struct mongodb_cursor cursor;
+	struct bytes type_bits = {0};
 
 	*s = (struct mongodb_stream){
 		.client = c,
 		.reply = bson_aligned_alloc(_Alignof(bson_t), sizeof(bson_t))};
 	bson_init(s->reply);
 	arena_init(&s->joined, ARENA_BYTES);
-	const int rc = mongodb_client_pin(c, e);
+	int rc = mongodb_client_pin(c, e);
 
-	return rc ? rc : run_command(s, make_command(watch, from), &cursor, e);
+	if (rc == 0 && !from->is_by_time &&
+	    mongodb_token_has_id(value_buf_view(&from->token)))
+		rc = find_type_bits(s, from, &type_bits, e);
+	if (rc)
+		return rc;
+	rc = run_command(s, make_command(watch, from, type_bits), &cursor, e);
+	/* The token needs _typeBits, and its event was not found. Many error
+	 * codes share this text. */
+	if (rc == ERR_SYSTEM && strstr(e->text, "KeyString format error")) {
+		c->error_code = MONGODB_STREAM_FATAL;
+		return err_set(
+			e, ERR_GAP,
+			"the change stream cannot be resumed: "
+			"the oplog does not have the event of the resume token");
+	}
+	return rc;
 }
 
 /* Returns true once `event` is the whole event. */
@@ -267,10 +363,7 @@ void mongodb_stream_close(struct mongodb_stream *s)
 {
 	if (!s->client)
 		return;
-	mongodb_cursor_kill(
-		s->client,
-		&(struct mongodb_cursor){.id = s->cursor_id,
-					 .collection = STREAM_COLLECTION});
+	kill_cursor(s);
 	bson_destroy(s->reply);
 	bson_free(s->reply);
 	bson_destroy(s->fragments);

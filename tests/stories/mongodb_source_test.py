@@ -2,6 +2,7 @@
 
 import datetime
 import json
+import shutil
 import threading
 import uuid
 
@@ -119,6 +120,54 @@ syncs:
                 "SELECT document->>'tag', document->>'n' FROM things")),
             sorted((d["tag"], d["n"]) for d in things.find()))
         self.assertEqual(self.cluster.dead_letters(), [])
+
+    def start_things(self):
+        self.start(arguments=["--setParameter", "writePeriodicNoops=false"])
+        self.things = self.shop.collection("things", images=False)
+        self.things.insert_one({"_id": "loaded", "n": 0})
+        self.cluster.apply(self.definition("[things]"), "--create")
+        self.wait_things()
+
+    def wait_things(self):
+        self.wait_equal(
+            lambda: sorted(int(n) for n, in self.pg.sql("SELECT document->>'n' FROM things")),
+            sorted(d["n"] for d in self.things.find()))
+
+    def test_resumes_after_an_id_of_each_numeric_type(self):
+        """Without its _typeBits, the server misreads or rejects such a resume token."""
+        self.start_things()
+        for n, key in enumerate([bson.Int64(1 << 40), bson.Int64(-1 << 40), 1.5, 1e300,
+                                 bson.Decimal128("2.5"), {"a": [bson.Decimal128("0.1")]}], 1):
+            self.things.insert_one({"_id": key, "n": n})
+            self.wait_things()
+            self.cluster.kill("n1")
+            self.things.insert_one({"_id": f"after {n}", "n": -n})
+            self.cluster.start("n1")
+            self.wait_things()
+            self.assertNotIn("gap_found", self.cluster.logs(), key)
+
+    def test_a_restore_that_lacks_the_event_of_the_token_is_a_gap(self):
+        self.start_things()
+        port, = self.server.ports
+        home, backup = self.dir / f"mongodb-{port}", self.dir / "backup"
+        self.server.kill(port)
+        shutil.copytree(home, backup)
+        self.server.start(port)
+        self.server.primary()
+        self.things.insert_one({"_id": bson.Decimal128("2.5"), "n": 1})
+        self.wait_things()
+        self.cluster.kill("n1")
+        self.server.kill(port)
+        shutil.rmtree(home)
+        backup.rename(home)
+        # The term is the same again, and the last write is after the position.
+        self.server.start(port)
+        self.server.primary()
+        self.addCleanup(self.server.client.close)  # It is slow once the server is gone.
+        self.things.insert_one({"_id": "restored", "n": 2})
+        self.cluster.start("n1")
+        wait_until(lambda: "gap_found" in self.cluster.logs(), "the gap")
+        self.wait_things()
 
     def test_collection_to_collection_keeps_types(self):
         self.start()
