@@ -50,6 +50,7 @@ synod_module(synod_task
     apply/conflict/omit.c
     apply/conflict/overwrite.c
     apply/conflict/overwrite_backfill.c
+    apply/conflict/overwrite_collision.c
     apply/conflict/overwrite_echo.c
     apply/conflict/overwrite_indirect.c
     apply/conflict/overwrite_initial.c

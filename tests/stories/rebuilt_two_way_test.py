@@ -33,6 +33,20 @@ class RebuildStory(SchemaStory):
         self.cluster.wait_ready()
         self.expect_equal(migration)
 
+    def collide_after_the_revision(self, write):
+        """The write is captured by the new key, and its lock keeps that key from b until then."""
+        self.begin("""CREATE TABLE total (id int PRIMARY KEY, site int NOT NULL, name text);
+            INSERT INTO total VALUES (1, 1, 'first'), (2, 2, 'second')""")
+        self.b.sql(f"BEGIN; {write}")
+        self.a.sql("ALTER TABLE total DROP id, ADD PRIMARY KEY (site)")
+        wait_until(lambda: "the key on a is now" in self.cluster.logs(), "the revision")
+        self.b.sql("COMMIT")
+        self.expect_equal(write)
+        self.expect_finished()
+        self.assertEqual(self.a.sql("SELECT * FROM total ORDER BY 1"),
+                         [("1", "first"), ("2", "second")])
+        self.assertTrue(self.is_journaled("only b"))
+
     def expect_finished(self):
         self.wait_equal(self.kept_tables, [])
         self.expect_no_person()
@@ -143,6 +157,24 @@ class OnPostgres(RebuildStory):
         self.assertEqual(self.a.sql("TABLE total ORDER BY 1"), [("1", "first"), ("2", "second")])
         self.assertTrue(self.is_journaled("only b"))
 
+    def test_late_update_collides(self):
+        self.collide_after_the_revision("UPDATE total SET site = 1, name = 'only b' WHERE id = 2")
+
+    def test_late_insert_collides(self):
+        self.collide_after_the_revision("INSERT INTO total VALUES (3, 1, 'only b')")
+
+    def test_late_insert_that_only_conflicts_needs_no_rebuild(self):
+        self.begin("CREATE TABLE total (id int PRIMARY KEY, site int NOT NULL, name text)")
+        self.b.sql("BEGIN; LOCK TABLE total")
+        self.a.sql("""ALTER TABLE total DROP id, ADD PRIMARY KEY (site);
+            INSERT INTO total VALUES (1, 'from a')""")
+        wait_until(lambda: "the key on a is now" in self.cluster.logs(), "the revision")
+        self.b.sql("INSERT INTO total VALUES (3, 1, 'from b'), (4, 2, 'only b'); COMMIT")
+        self.wait_equal(lambda: self.a.value("SELECT count(*) FROM total"), "2")
+        self.expect_equal("the new key")
+        self.expect_no_person()
+        self.assertNotIn("is rebuilt on", self.cluster.logs())
+
     def test_referenced_table(self):
         self.begin(ACCOUNTS + """CREATE TABLE login (id int PRIMARY KEY, email text REFERENCES account);
             INSERT INTO login VALUES (1, 'e1')""")
@@ -197,6 +229,9 @@ class OnMariadb(RebuildStory):
         self.assertEqual(self.a.sql("SELECT * FROM total ORDER BY 1"),
                          [("1", "first"), ("2", "second")])
         self.assertTrue(self.is_journaled("only b"))
+
+    def test_late_update_collides(self):
+        self.collide_after_the_revision("UPDATE total SET site = 1, name = 'only b' WHERE id = 2")
 
     def test_last_write_before_the_swap_is_journaled(self):
         self.begin(f"{self.NONCES}; ALTER TABLE nonce ADD n int DEFAULT 0", TWO_WAY)

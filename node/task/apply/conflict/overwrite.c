@@ -646,10 +646,13 @@ static int check_group(struct apply *a, struct err *e)
 		l->check = !l->has_begun && !refill_has_open_table(a) &&
 					   (overwrite_has_any_risk(&c) ||
 					    overwrite_may_erase_any(&c) ||
+					    overwrite_may_collide_any(a) ||
 					    overwrite_is_any_backfilling(a))
 				   ? LARGE_CHECKING
 				   : LARGE_CHECKED;
 	if (l->check != LARGE_CHECKED)
+		rc = overwrite_check_collisions(&c, e);
+	if (rc == 0 && l->check != LARGE_CHECKED)
 		choose_rows(&c);
 	if (c.n && reconcile_obeys(a->spec, RECONCILE_JOURNAL_REPLACED))
 		rc = read_rows(&c, e);
@@ -681,7 +684,8 @@ bool overwrite_has_risk(struct apply *a)
 	task_position(a->ports, apply_connection(a), &c.position);
 	for (size_t i = 0; i < a->group.n_complete && !has_risk; i++)
 		has_risk = overwrite_risk_of_row(&c, &a->group.rows[i]) !=
-			   RISK_NONE;
+				   RISK_NONE ||
+			   overwrite_may_collide(a, a->group.rows[i].table);
 	value_buf_free(&c.position);
 	free(c.risks);
 	return has_risk;

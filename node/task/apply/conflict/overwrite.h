@@ -17,7 +17,13 @@ enum overwrite_risk {
 };
 
 /* These stand in place of a field's position. */
-enum { ANY_FIELD = -1, ROW_CHANGED = -2, ROW_DELETED = -3, ROW_MOVED = -4 };
+enum {
+	ANY_FIELD = -1,
+	ROW_CHANGED = -2,
+	ROW_DELETED = -3,
+	ROW_MOVED = -4,
+	ROW_REMOVED = -5
+};
 
 /* What the target has under the key of a row of the group. */
 struct overwrite_found {
@@ -115,6 +121,15 @@ bool overwrite_is_backfilling(struct apply *a,
 /* -- overwrite_moved.c ----------------------------------------------------- */
 /* Reports the values that the group replaces in rows whose keys it changes. */
 int overwrite_report_moved(const struct overwrite_check *c, struct err *e);
+
+/* -- overwrite_collision.c ------------------------------------------------- */
+/* May another side give two rows of the table the same key, or of any table? */
+bool overwrite_may_collide(const struct apply *a,
+			   const struct connector_table *t);
+bool overwrite_may_collide_any(const struct apply *a);
+/* Returns ERR_EXISTS, which names the table, if a new row of such a side would
+ * replace one of the target's. Other errors are the target's. */
+int overwrite_check_collisions(const struct overwrite_check *c, struct err *e);
 
 /* -- overwrite_initial.c --------------------------------------------------- */
 /* May the row empty a column that the target's initial load has yet to read? */

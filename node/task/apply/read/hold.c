@@ -192,7 +192,8 @@ bool holding_take_error(struct apply *a, const struct err *e)
 	const struct task_ports *p = a->ports;
 	bool has_any = false;
 
-	if (!task_is_of_table(e->code) && e->code != ERR_UNFIT)
+	if (!task_is_of_table(e->code) && e->code != ERR_UNFIT &&
+	    !(e->code == ERR_EXISTS && e->about.table_id))
 		return false;
 	/* With `rejected_schema: wait`, the error has no table name. */
 	if (e->about.table_id && !e->about.table[0] &&
