@@ -50,7 +50,9 @@ class Retention(Story):
                       "".join(f"  {side.name}: {side.connection()}\n" for side in (a, b, c)) +
                       "syncs:\n  deals: { between: [a, b], tables: [deal], conflicts: { default: queue } }\n")
         self.items = "  items: { between: [a, b], tables: [item] }\n"
-        self.cluster.apply(self.deals + self.items + "  notes: { from: a, to: c, tables: [note] }\n")
+        # A scheduled verification would record the rejected row's key, which is another holder.
+        self.cluster.apply(self.deals + self.items +
+                           "  notes: { from: a, to: c, tables: [note], reconcile: off }\n")
         for table in "deal", "item":
             self.pause(table + "s")
             for side in a, b:
