@@ -24,12 +24,12 @@ def fill(db, count):
             for i in range(first, min(first + 2000, count + 1))))
 
 
-def without_load(connections, **syncs):
+def without_load(connections, chunk=5000, **syncs):
     """Each sync is given as the flow mapping of its sides and tables."""
     return "synod: 1\nconnections:\n" + "".join(
         f"  {name}: {text}\n" for name, text in connections.items()
     ) + "syncs:\n" + "".join(
-        f"  {name}: {{ {text}, initial: {{ load: none }}, reconcile: off }}\n"
+        f"  {name}: {{ {text}, initial: {{ load: none, chunk: {chunk} }}, reconcile: off }}\n"
         for name, text in syncs.items())
 
 
@@ -313,6 +313,7 @@ class Writer(threading.Thread):
         self.db, self.count, self.random = db, count, story.random
         self.ended = threading.Event()
         self.error = None
+        story.addCleanup(self.join)
         story.addCleanup(self.ended.set)
         self.start()
 
@@ -365,6 +366,7 @@ class Events(KafkaStory):
         cluster.apply(without_load(
             {"shop": shop.connection(),
              "events": self.broker.connection(prefix="shop", topic="items")},
+            chunk=20,  # Each chunk is a commit, so the snapshot outlasts two restarts.
             events="from: shop, to: events, tables: [item]"))
         writer = Writer(self, shop, self.ROWS)
         number = cluster.ctl("sync", "snapshot", "events", "--table",
