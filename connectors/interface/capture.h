@@ -240,9 +240,9 @@ struct connector_capture {
 	 * before the last call with is_new; 0: not yet, poll and ask again.
 	 * NULL: a poll that brings nothing shows that. */
 	int (*catch_up)(struct capture_handle *h, bool is_new, struct err *e);
-	/* Between polls, if a table has Side.references. 1: a new read sees
-	 * every transaction of the last poll; 0: not yet. NULL: it always does,
-	 * or there is read.find_locked. */
+	/* Between polls, if a table has Side.references or Side.has_old_key.
+	 * 1: a new read sees every transaction of the last poll; 0: not yet.
+	 * NULL: it always does, or there is read.find_locked. */
 	int (*is_visible)(struct capture_handle *h, struct err *e);
 	/* -- healing; all of these but leave_tail, or NULL -- */
 	/* Is called after start or poll has returned ERR_GAP. Appends to `out`

@@ -66,7 +66,9 @@ int pg_capture_open(const struct capture_setup *setup,
 	arena_init(&h->look_arena, 1024);
 	for (size_t i = 0; i < setup->n_tables; i++) {
 		h->has_two_way |= setup->tables[i].is_two_way;
-		h->has_references |= setup->tables[i].side->n_references > 0;
+		h->needs_visibility |=
+			setup->tables[i].side->n_references > 0 ||
+			setup->tables[i].side->has_old_key;
 	}
 	pg_load_init(h);
 	int error = pg_options_read(&h->options, &setup->target, e);

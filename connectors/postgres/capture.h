@@ -130,10 +130,10 @@ struct capture_handle {
 	struct value_buf skipped_checkpoints;
 	/* Ids of transactions since the last position, for pg_apply_learn. */
 	struct value_buf writers;
-	/* If a table has references: the IDs of the transactions of the
-	 * last poll, as varints. */
+	/* If a table has references or an old key: the IDs of the
+	 * transactions of the last poll, as varints. */
 	struct value_buf polled;
-	bool has_references;
+	bool needs_visibility;
 	bool has_two_way; /* somebody listens */
 	struct capture_figures figures;
 };

@@ -309,7 +309,7 @@ int pg_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 			       "reconnects automatically");
 	heartbeat_query_report(h->heartbeat, &h->setup.callbacks);
 	h->polled.len = 0;
-	if (h->has_references && h->txn.is_open)
+	if (h->needs_visibility && h->txn.is_open)
 		value_buf_varint(&h->polled, h->txn.own_xid);
 	/* The task acts on a notice when this poll has returned. */
 	bool is_checking = h->version.is_unannounced;

@@ -58,7 +58,7 @@ static int begin_txn(struct capture_handle *h, const struct pgoutput_message *m,
 	};
 	if (h->txn.xid > h->load.newest_xid)
 		h->load.newest_xid = h->txn.xid;
-	if (h->has_references)
+	if (h->needs_visibility)
 		value_buf_varint(&h->polled, m->xid);
 	return 0;
 }

@@ -222,6 +222,7 @@ synod_module(synod_task
     capture/site_load_filter.c
     capture/span.c
     capture/stall.c
+    capture/survivors.c
     capture/window.c
     history/as_of.c
     history/content.c

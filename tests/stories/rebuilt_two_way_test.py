@@ -34,6 +34,14 @@ class RebuildStory(SchemaStory):
         self.expect_equal(migration)
 
     def collide_after_the_revision(self, write):
+        self.change_key_during(write)
+        self.expect_equal(write)
+        self.expect_finished()
+        self.assertEqual(self.a.sql("SELECT * FROM total ORDER BY 1"),
+                         [("1", "first"), ("2", "second")])
+        self.assertTrue(self.is_journaled("only b"))
+
+    def change_key_during(self, write):
         """The write is captured by the new key, and its lock keeps that key from b until then."""
         self.begin("""CREATE TABLE total (id int PRIMARY KEY, site int NOT NULL, name text);
             INSERT INTO total VALUES (1, 1, 'first'), (2, 2, 'second')""")
@@ -41,11 +49,42 @@ class RebuildStory(SchemaStory):
         self.a.sql("ALTER TABLE total DROP id, ADD PRIMARY KEY (site)")
         wait_until(lambda: "the key on a is now" in self.cluster.logs(), "the revision")
         self.b.sql("COMMIT")
-        self.expect_equal(write)
-        self.expect_finished()
-        self.assertEqual(self.a.sql("SELECT * FROM total ORDER BY 1"),
-                         [("1", "first"), ("2", "second")])
-        self.assertTrue(self.is_journaled("only b"))
+
+    def expect_without_rebuild(self, *rows):
+        self.wait_equal(lambda: self.a.sql("SELECT site, name FROM total ORDER BY 1"), list(rows))
+        self.expect_equal("the new key")
+        self.expect_no_person()
+        self.assertEqual(self.b.sql("SELECT site, name FROM total ORDER BY 1"), list(rows))
+        self.assertNotIn("is rebuilt on", self.cluster.logs())
+
+    def remove_held_duplicate(self, removal, *rows):
+        self.change_key_during("INSERT INTO total VALUES (3, 1, 'only b')")
+        wait_until(lambda: "delete the duplicate" in self.cluster.run("status").stdout, "the hold")
+        # The last write shows when the hold has been released.
+        self.b.sql(f"BEGIN; {removal}; UPDATE total SET name = 'last' WHERE site = 2; COMMIT")
+        self.expect_without_rebuild(*rows)
+
+    def delete_duplicate(self):
+        self.remove_held_duplicate("DELETE FROM total WHERE name = 'only b'",
+                                   ("1", "first"), ("2", "last"))
+
+    def move_duplicate(self):
+        self.remove_held_duplicate("UPDATE total SET site = 3 WHERE name = 'only b'",
+                                   ("1", "first"), ("2", "last"), ("3", "only b"))
+
+    def remove_rows_without_a_hold(self):
+        self.change_key_during("""INSERT INTO total VALUES (3, 1, 'only b'), (4, 4, 'moved');
+            DELETE FROM total WHERE id IN (2, 3); UPDATE total SET site = 5 WHERE id = 4""")
+        self.expect_without_rebuild(("1", "first"), ("5", "moved"))
+
+    def delete_earlier_duplicate(self):
+        self.begin("""CREATE TABLE total (id int PRIMARY KEY, site int NOT NULL, name text);
+            INSERT INTO total VALUES (1, 1, 'first'), (2, 2, 'second'), (3, 1, 'earlier')""")
+        self.b.sql("BEGIN; DELETE FROM total WHERE id = 3")
+        self.a.sql("DELETE FROM total WHERE id = 3; ALTER TABLE total DROP id, ADD PRIMARY KEY (site)")
+        wait_until(lambda: "the key on a is now" in self.cluster.logs(), "the revision")
+        self.b.sql("UPDATE total SET name = 'last' WHERE id = 2; COMMIT")
+        self.expect_without_rebuild(("1", "first"), ("2", "last"))
 
     def expect_finished(self):
         self.wait_equal(self.kept_tables, [])
@@ -157,6 +196,18 @@ class OnPostgres(RebuildStory):
         self.assertEqual(self.a.sql("TABLE total ORDER BY 1"), [("1", "first"), ("2", "second")])
         self.assertTrue(self.is_journaled("only b"))
 
+    def test_duplicate_is_deleted(self):
+        self.delete_duplicate()
+
+    def test_duplicate_from_before_the_migration_is_deleted(self):
+        self.delete_earlier_duplicate()
+
+    def test_duplicate_gets_another_key(self):
+        self.move_duplicate()
+
+    def test_duplicate_and_other_rows_are_removed_at_once(self):
+        self.remove_rows_without_a_hold()
+
     def test_late_update_collides(self):
         self.collide_after_the_revision("UPDATE total SET site = 1, name = 'only b' WHERE id = 2")
 
@@ -229,6 +280,18 @@ class OnMariadb(RebuildStory):
         self.assertEqual(self.a.sql("SELECT * FROM total ORDER BY 1"),
                          [("1", "first"), ("2", "second")])
         self.assertTrue(self.is_journaled("only b"))
+
+    def test_duplicate_is_deleted(self):
+        self.delete_duplicate()
+
+    def test_duplicate_from_before_the_migration_is_deleted(self):
+        self.delete_earlier_duplicate()
+
+    def test_duplicate_gets_another_key(self):
+        self.move_duplicate()
+
+    def test_duplicate_and_other_rows_are_removed_at_once(self):
+        self.remove_rows_without_a_hold()
 
     def test_late_update_collides(self):
         self.collide_after_the_revision("UPDATE total SET site = 1, name = 'only b' WHERE id = 2")

@@ -596,6 +596,8 @@ static int64_t poll_source(struct capture *c, int wait_ms)
 	    translate_polled(c->translate, c->handle, &c->writer,
 			     c->convert != NULL, &e))
 		return handle_error(c, &e);
+	if (capture_keep_survivors(c, &e))
+		return fail_and_retry(c, &e, NULL);
 	capture_altered_references(c);
 	if (c->writer.n_left_out)
 		task_count(c->ports, TASK_COUNT_LEFT_OUT, c->writer.n_left_out);

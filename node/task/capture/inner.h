@@ -339,6 +339,11 @@ bool capture_sift_is_ready(struct capture *c);
 /* Behind a poll, when its changes have the form of the log. */
 void capture_sift(struct capture *c);
 
+/* -- capture/survivors.c: rows that share a mirror's new key --------------- */
+/* Call this after a poll, before its changes are converted. After an error, the
+ * caller must restart the source. */
+int capture_keep_survivors(struct capture *c, struct err *e);
+
 /* -- capture/altered.c: an ALTER, where a target keeps no rows ------------- */
 /* As capture_callbacks.altered. */
 void capture_altered_note(struct capture *c, uint32_t table_id);

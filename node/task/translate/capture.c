@@ -446,14 +446,13 @@ static int survey(struct translate_capture *t, const struct change_writer *w,
 	return has_work;
 }
 
-/* A commit is in the stream a moment before other sessions see it. */
-static int await_visible(struct translate_capture *t, struct capture_handle *h,
-			 struct err *e)
+int translate_await_visible(const struct connector *k, struct capture_handle *h,
+			    struct err *e)
 {
 	const int64_t end_ms = wait_now_ms() + CONNECTOR_CALL_MS;
 
-	while (t->k->capture.is_visible) {
-		const int rc = t->k->capture.is_visible(h, e);
+	while (k->capture.is_visible) {
+		const int rc = k->capture.is_visible(h, e);
 
 		if (rc > 0)
 			return 0;
@@ -462,7 +461,7 @@ static int await_visible(struct translate_capture *t, struct capture_handle *h,
 		if (wait_now_ms() > end_ms)
 			return err_set(
 				e, ERR_BUSY,
-				"could not look up references, because a captured transaction is not visible yet; "
+				"could not look up rows, because a captured transaction is not visible yet; "
 				"check whether its commit waits for a synchronous standby");
 		(void)wait_for_socket(&(struct pollfd){.fd = -1}, NULL,
 				      VISIBLE_WAIT_MS, NULL);
@@ -486,7 +485,7 @@ int translate_polled(struct translate_capture *t, struct capture_handle *h,
 		return rc;
 	rc = parents_fetch(&t->parents, PARENTS_PLAIN, e);
 	if (rc == 0 && parents_forget_missing(&t->parents))
-		rc = await_visible(t, h, e);
+		rc = translate_await_visible(t->k, h, e);
 	if (rc == 0)
 		rc = parents_fetch(&t->parents, PARENTS_LOCKED, e);
 	change_writer_init(&r.out);

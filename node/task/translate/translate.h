@@ -48,6 +48,10 @@ void translate_capture_free(struct translate_capture *t); /* accepts NULL */
 int translate_polled(struct translate_capture *t, struct capture_handle *h,
 		     struct change_writer *w, bool is_converted_later,
 		     struct err *e);
+/* Waits until a new read sees the last poll's transactions, which are in the
+ * stream a moment earlier. Fails like translate_polled. */
+int translate_await_visible(const struct connector *k, struct capture_handle *h,
+			    struct err *e);
 /* A table whose references may have been translated wrongly, because a poll has
  * changed the key of a parent. Each is returned once; 0: no more. Accepts NULL.
  */
