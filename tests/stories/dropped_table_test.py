@@ -216,12 +216,18 @@ class ReadLink(Link):
 
     def __init__(self, sandbox, db):
         self.db, self.migration = db, None
+        self.undo = None  # If set, it runs when the capture reconnects, and the migration is repeated.
+        self.repeated = None
         super().__init__(sandbox, db.server.port)
 
     def intercept(self, data, source, target):
         if self.migration and re.search(rb"(?is)from \S*late\b.* order by ", data):
             migration, self.migration = self.migration, None
             self.db.sql(migration)
+            self.repeated = self.undo and migration
+        elif self.repeated and b"current_setting('wal_level')" in data:
+            self.db.sql(self.undo)
+            self.migration, self.repeated, self.undo = self.repeated, None, None
         return data
 
 
@@ -289,6 +295,16 @@ class DroppedInMirror(SchemaStory):
         self.expect_equal("the rename")
         self.expect_no_person()
         self.assertNotIn("step=drop", self.cluster.logs())
+
+    def test_second_rename_during_a_load_is_no_drop(self):
+        self.start_linked(TWO_WAY + DROPS, Postgres(self))
+        self.link.undo = "ALTER TABLE later RENAME TO late"
+        self.migrate_during_load("ALTER TABLE late RENAME TO later")
+        self.assertIsNone(self.link.undo)
+        self.expect_equal("the rename")
+        self.expect_no_person()
+        self.assertNotIn("step=drop", self.cluster.logs())
+        self.assertNotIn("schema_pending", self.cluster.logs())
 
     def test_drop_during_a_load_waits_for_approval(self):
         self.start_linked(TWO_WAY, Postgres(self))

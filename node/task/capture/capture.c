@@ -477,6 +477,7 @@ static int64_t start_source(struct capture *c)
 	if (c->spec->connector->capture.start(c->handle,
 					      value_buf_view(&c->proposed), &e))
 		return handle_error(c, &e);
+	capture_pause_note_start(c);
 	reconcile_start(c->reconcile);
 	capture_sift_begin(c);
 	c->is_torn = false;

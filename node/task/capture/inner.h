@@ -376,6 +376,9 @@ int capture_spans_step(struct capture *c, struct err *e);
 bool capture_pause_named(struct capture *c, const struct err *e);
 void capture_pause_table(struct capture *c, const struct connector_table *table,
 			 const struct err *e);
+/* After a start: forgets that a table had vanished if the source has it again.
+ */
+void capture_pause_note_start(struct capture *c);
 void capture_pause_all(struct capture *c, const struct err *e);
 /* Propose what is due; true when none is wanted any more. */
 bool capture_pause_step(struct capture *c);

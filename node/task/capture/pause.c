@@ -98,6 +98,21 @@ bool capture_pause_named(struct capture *c, const struct err *e)
 	return true;
 }
 
+static int describe_table(const struct capture *c,
+			  const struct connector_table *table)
+{
+	struct connector_schema schema;
+	struct arena arena;
+
+	arena_init(&arena, 4096);
+	const int rc = c->spec->connector->describe(&c->spec->target,
+						    table->side->table, &arena,
+						    &schema, &(struct err){0});
+
+	arena_free(&arena);
+	return rc;
+}
+
 /* Does the error hide that the source no longer has the table? A statement that
  * meets a DROP or a RENAME fails like one that meets any other migration. */
 static bool hides_absence(const struct capture *c,
@@ -105,18 +120,22 @@ static bool hides_absence(const struct capture *c,
 			  const struct err *e)
 {
 	const struct connector *k = c->spec->connector;
-	struct connector_schema schema;
-	struct arena arena;
 
 	if (e->about.is_away || !task_is_of_table(e->code) ||
 	    k->kind == NATIVE_NONE || !k->describe)
 		return false;
-	arena_init(&arena, 4096);
-	const int rc = k->describe(&c->spec->target, table->side->table, &arena,
-				   &schema, &(struct err){0});
+	return describe_table(c, table) == ERR_NOTFOUND;
+}
 
-	arena_free(&arena);
-	return rc == ERR_NOTFOUND;
+/* A start also succeeds while a dropped table has changes left to read. */
+void capture_pause_note_start(struct capture *c)
+{
+	const struct connector_table *table =
+		c->absent_id ? task_tables_find(&c->tables, c->absent_id)
+			     : NULL;
+
+	if (table && describe_table(c, table) == 0)
+		c->absent_id = 0;
 }
 
 void capture_pause_table(struct capture *c, const struct connector_table *table,
