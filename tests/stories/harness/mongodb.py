@@ -112,7 +112,7 @@ class Mongodb:
         """Starts a member, or starts it again with its data."""
         home = self.story.dir / f"mongodb-{port}"
         process = self.processes[port] = self.story.spawn(home.name, [
-            *launcher("mongodb"), MONGOD, home, port, "--wiredTigerCacheSizeGB", "0.25",
+            *launcher("mongodb"), MONGOD, home, port, "--wiredTigerCacheSizeGB", "1",
             "--setParameter", "diagnosticDataCollectionEnabled=false",
             *self._arguments])
         self.story.addCleanup(process.kill)  # A clean shutdown takes 15 s.
