@@ -17,6 +17,7 @@ class WaitingRows(Story):
             "synod: 1\nconnections:\n" +
             "".join(f"  {side.name}: {side.connection()}\n" for side in sides) +
             f"syncs:\n  s: {{ {shape}, tables: [orders, line], reconcile: off }}\n")
+        cluster.ctl("sync", "wait", "s")  # The initial load would copy the order.
 
         # The order is not logged, so its lines wait until they are read again.
         source.sql("SET GLOBAL log_output = 'TABLE', GLOBAL general_log = 1;"
