@@ -59,7 +59,7 @@ class RebuildStory(SchemaStory):
 
     def remove_held_duplicate(self, removal, *rows):
         self.change_key_during("INSERT INTO total VALUES (3, 1, 'only b')")
-        wait_until(lambda: "delete the duplicate" in self.cluster.run("status").stdout, "the hold")
+        wait_until(lambda: "wait for the rebuild" in self.cluster.run("status").stdout, "the hold")
         # The last write shows when the hold has been released.
         self.b.sql(f"BEGIN; {removal}; UPDATE total SET name = 'last' WHERE site = 2; COMMIT")
         self.expect_without_rebuild(*rows)

@@ -64,8 +64,9 @@ static char *next_step(struct overview_builder *o, const struct hold *cause)
 	if (cause->code == ERR_PERMISSION)
 		first = "synodctl doctor  # fix what it reports; then wait, or run: ";
 	else if (cause->code == ERR_EXISTS)
-		first = "synodctl schema pending  # wait for the rebuild, or delete the duplicate "
-			"on the side with the old key or change its key; then wait, or run: ";
+		first = "synodctl schema pending  # wait for the rebuild; "
+			"deleting the duplicate can lose both rows if capture lags; "
+			"to retry now, run: ";
 	else if (cause->code)
 		first = TASK_HINT_PLAN
 			"shows why the target rejects the table; "
