@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/digest_entry.h"
+#include "connectors/common/table/mapping.h"
 #include "connectors/interface/connector.h"
 #include "node/task/capture/inner.h"
 #include "proto/definition.pb-c.h"
@@ -212,6 +213,11 @@ static int find_in_remaining_columns(struct survivors *s, struct err *e)
 		if (!table.table->fields[i]->is_key &&
 		    !has_column(&schema, side.columns[i]))
 			side.columns[i] = arena_strdup(&arena, "");
+	/* This retires their fields. The table has its mapped types already. */
+	Synod__Definition__Side unmapped = side;
+
+	unmapped.n_mappings = 0;
+	table.table = mapping_table(table.table, &unmapped, &arena);
 	if (rc == 0)
 		rc = find_rows(s, &table, e);
 	arena_free(&arena);
