@@ -209,6 +209,21 @@ static int describe_column(struct relation_draft *d, size_t i, struct err *e)
 	return rc;
 }
 
+/* Transaction IDs do not show whether the delete of a duplicate precedes the
+ * new key: both may be in one transaction. So a mirror's side keeps an old key
+ * whose columns remain until the stream has passed the catalog. */
+static bool keeps_old_key(const struct relation_draft *d)
+{
+	size_t n_old = 0, n_kept = 0;
+
+	for (size_t i = 0; i < d->was->n; i++)
+		n_old += d->was->columns[i].column.is_key;
+	for (size_t i = 0; i < d->next.n; i++)
+		n_kept += d->next.columns[i].column.is_key;
+	return n_kept == n_old &&
+	       layout_has_awaited_key(d->catalog, &d->h->setup);
+}
+
 /* With REPLICA IDENTITY FULL, only the catalog has the key. A wider key also
  * identifies the rows from before it, so it may be adopted early. */
 static bool has_catalog_key(const struct relation_draft *d)
@@ -230,7 +245,8 @@ static bool has_catalog_key(const struct relation_draft *d)
 	}
 	return n_key && n_found == n_key &&
 	       (d->r->has_primary_key || is_wider ||
-		(d->altered->key_by && !is_newer(d, d->altered->key_by)));
+		(d->altered->key_by && !is_newer(d, d->altered->key_by) &&
+		 !keeps_old_key(d)));
 }
 
 static void describe_key(struct relation_draft *d)

@@ -2,20 +2,48 @@
 win. The judges are the servers' own dumps, and the conflict journal for the rows that lose."""
 
 import subprocess
+import threading
 
 from harness import Mariadb, Postgres, main, wait_until
 from harness.story import DEADLINE_S
-from mirror_test import DROPS, TWO_WAY, SchemaStory, is_postgres
+from mirror_test import DROPS, TWO_WAY, SchemaStory, dump_schema, is_postgres
 from rebuilt_tables_test import ACCOUNTS, ITEMS, MARIADB_TEXT_KEY, NEW_KEY, POSTGRES_TEXT_KEY
+from soak.lab.link import Link
+
+TOTALS = """CREATE TABLE total (id int PRIMARY KEY, site int NOT NULL, name text);
+    INSERT INTO total VALUES (1, 1, 'first'), (2, 2, 'second')"""
+SITE_KEY = "ALTER TABLE total DROP id, ADD PRIMARY KEY (site)"
+
+
+class LagLink(Link):
+    """Holds back a replication stream from the row that has MARK, until it is released."""
+    MARK = "capture lags"
+
+    def __init__(self, sandbox, port):
+        self.is_holding, self.is_released = threading.Event(), threading.Event()
+        super().__init__(sandbox, port)
+        sandbox.on_exit(self.is_released.set)
+
+    def intercept(self, data, source, target):
+        if self.MARK.encode() in data:
+            self.is_holding.set()
+            self.is_released.wait()
+        return data
 
 
 class RebuildStory(SchemaStory):
-    server = None
+    server = link = None
 
-    def begin(self, schema, shape=TWO_WAY + DROPS):
+    def define(self, shape, **options):
+        text = super().define(shape, **options)
+        return text.replace(self.b.connection(),
+                            self.b.connection(port=self.link.port)) if self.link else text
+
+    def begin(self, schema, shape=TWO_WAY + DROPS, may_lag=False):
         # The key range of a MariaDB side is a setting of its server.
         self.open(self.server(self), self.server(self) if self.server is Mariadb else None)
         self.a.sql(schema)
+        self.link = LagLink(self.sandbox, self.b.server.port) if may_lag else None
         self.start(shape)
         self.expect_equal()
 
@@ -41,10 +69,9 @@ class RebuildStory(SchemaStory):
                          [("1", "first"), ("2", "second")])
         self.assertTrue(self.is_journaled("only b"))
 
-    def change_key_during(self, write):
+    def change_key_during(self, write, **options):
         """The write is captured by the new key, and its lock keeps that key from b until then."""
-        self.begin("""CREATE TABLE total (id int PRIMARY KEY, site int NOT NULL, name text);
-            INSERT INTO total VALUES (1, 1, 'first'), (2, 2, 'second')""")
+        self.begin(TOTALS, **options)
         self.b.sql(f"BEGIN; {write}")
         self.a.sql("ALTER TABLE total DROP id, ADD PRIMARY KEY (site)")
         wait_until(lambda: "the key on a is now" in self.cluster.logs(), "the revision")
@@ -85,6 +112,56 @@ class RebuildStory(SchemaStory):
         wait_until(lambda: "the key on a is now" in self.cluster.logs(), "the revision")
         self.b.sql("UPDATE total SET name = 'last' WHERE id = 2; COMMIT")
         self.expect_without_rebuild(("1", "first"), ("2", "last"))
+
+    def hold_capture(self):
+        self.b.sql(f"INSERT INTO author (name) VALUES ('{LagLink.MARK}')")
+        wait_until(self.link.is_holding.is_set, "the capture to lag")
+
+    def hold_duplicate(self):
+        self.change_key_during("INSERT INTO total VALUES (3, 1, 'only b')", may_lag=True)
+        wait_until(lambda: "wait for the rebuild" in self.cluster.run("status").stdout, "the hold")
+        self.hold_capture()
+
+    def release_capture(self):
+        self.b.sql("UPDATE total SET name = 'last' WHERE site = 2")
+        self.link.is_released.set()
+        self.expect_without_rebuild(("1", "first"), ("2", "last"))
+        self.wait_equal(lambda: self.a.value("SELECT count(*) FROM author"), "3")
+
+    def delete_before_the_key_step(self, is_killed=False):
+        self.hold_duplicate()
+        self.b.sql("DELETE FROM total WHERE id = 3")
+        self.wait_equal(lambda: dump_schema(self.b), dump_schema(self.a), "the key step")
+        # The revision for this column reads the catalog of b.
+        self.a.sql("ALTER TABLE total ADD n int")
+        wait_until(lambda: "total: + n " in self.cluster.logs(), "the next revision")
+        if is_killed:
+            self.cluster.kill("n1")
+            self.cluster.start("n1")
+            self.cluster.wait_ready()
+        self.release_capture()
+
+    def migrate_both_by_hand(self):
+        """The revision for the key of a finds that key in the catalog of b."""
+        self.begin(TOTALS, may_lag=True)
+        self.hold_capture()
+        self.b.sql("INSERT INTO total VALUES (3, 1, 'only b')")
+        self.b.sql("DELETE FROM total WHERE id = 3")
+        self.b.sql(SITE_KEY)
+        self.a.sql(SITE_KEY)
+        wait_until(lambda: "the key on a is now" in self.cluster.logs(), "the revision")
+        self.release_capture()
+
+    def revert_key(self):
+        """Side b has the newest key all along, so its stream shows no change."""
+        self.begin(TOTALS)
+        self.b.sql("BEGIN; INSERT INTO total VALUES (3, 1, 'only b')")
+        drop = "DROP CONSTRAINT total_pkey" if is_postgres(self.a) else "DROP PRIMARY KEY"
+        self.a.sql(f"ALTER TABLE total {drop}, ADD PRIMARY KEY (site)")
+        wait_until(lambda: "the key on a is now (site)" in self.cluster.logs(), "the new key")
+        self.a.sql(f"ALTER TABLE total {drop}, ADD PRIMARY KEY (id)")
+        wait_until(lambda: "the key on a is now (id)" in self.cluster.logs(), "the old key")
+        wait_until(lambda: "gap_healed task=a/" in self.cluster.logs(), "the final comparison")
 
     def expect_finished(self):
         self.wait_equal(self.kept_tables, [])
@@ -202,6 +279,18 @@ class OnPostgres(RebuildStory):
     def test_duplicate_from_before_the_migration_is_deleted(self):
         self.delete_earlier_duplicate()
 
+    def test_lagging_delete_precedes_the_key_step(self):
+        self.delete_before_the_key_step()
+
+    def test_lagging_delete_is_read_after_a_kill(self):
+        self.delete_before_the_key_step(is_killed=True)
+
+    def test_lagging_delete_precedes_a_manual_key_change(self):
+        self.migrate_both_by_hand()
+
+    def test_key_change_is_reverted(self):
+        self.revert_key()
+
     def test_duplicate_gets_another_key(self):
         self.move_duplicate()
 
@@ -210,6 +299,14 @@ class OnPostgres(RebuildStory):
 
     def test_late_update_collides(self):
         self.collide_after_the_revision("UPDATE total SET site = 1, name = 'only b' WHERE id = 2")
+
+    def test_lagging_delete_and_key_change_are_one_transaction(self):
+        self.hold_duplicate()
+        self.b.sql(f"BEGIN; DELETE FROM total WHERE id = 3; {SITE_KEY}; COMMIT")
+        # A new stream describes the table again before the delete.
+        self.cluster.restart("n1")
+        self.cluster.wait_ready()
+        self.release_capture()
 
     def test_late_insert_collides(self):
         self.collide_after_the_revision("INSERT INTO total VALUES (3, 1, 'only b')")
@@ -286,6 +383,18 @@ class OnMariadb(RebuildStory):
 
     def test_duplicate_from_before_the_migration_is_deleted(self):
         self.delete_earlier_duplicate()
+
+    def test_lagging_delete_precedes_the_key_step(self):
+        self.delete_before_the_key_step()
+
+    def test_lagging_delete_is_read_after_a_kill(self):
+        self.delete_before_the_key_step(is_killed=True)
+
+    def test_lagging_delete_precedes_a_manual_key_change(self):
+        self.migrate_both_by_hand()
+
+    def test_key_change_is_reverted(self):
+        self.revert_key()
 
     def test_duplicate_gets_another_key(self):
         self.move_duplicate()

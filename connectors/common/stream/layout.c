@@ -481,6 +481,33 @@ static bool has_unseen_column(const struct layout *l)
 	return false;
 }
 
+bool layout_has_awaited_key(const struct layout *l,
+			    const struct capture_setup *setup)
+{
+	const Synod__Definition__Table *t = l->table->table;
+	const Synod__Definition__Side *side = l->table->side;
+	size_t n_defined = 0, n_own = 0;
+
+	if (!side->has_old_key || side->is_key_widened ||
+	    setup->level < LEVEL_DEPLOYS || !setup->definition)
+		return false;
+	for (; n_defined < t->n_fields && t->fields[n_defined]->is_key;
+	     n_defined++) {
+		const char *name = side->columns[n_defined];
+		const struct layout_column *c = layout_find(l, name);
+
+		if (!c || !c->column.is_key ||
+		    strcmp(c->column.name, name) != 0)
+			return false;
+	}
+	for (size_t i = 0; i < l->n; i++)
+		n_own += l->columns[i].column.is_key;
+	const Synod__Definition__Sync *sync =
+		lookup_sync_of(setup->definition, t->id);
+
+	return n_own == n_defined && sync && sync->mirrored_id;
+}
+
 bool layout_review(struct layout *l)
 {
 	if (l->is_changed && layout_digest(l) == l->table->side->shape_digest)

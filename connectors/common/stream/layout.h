@@ -92,6 +92,10 @@ void layout_renumber(struct layout *l, struct arena *arena);
 bool layout_converts_exactly(const struct layout_column *c);
 /* Do both have the same columns, apart from their IDs? */
 bool layout_is_same(const struct layout *a, const struct layout *b);
+/* Does l have the new key that this side of a mirror has yet to report? Until
+ * that report, two rows may share the key (Side.has_old_key). */
+bool layout_has_awaited_key(const struct layout *l,
+			    const struct capture_setup *setup);
 
 /* Catches up with the definition, which may have followed the layout, or may be
  * ahead of it. Returns true if the layout still has to be reported. */

@@ -27,7 +27,9 @@ static void copy_layout(struct layout *to, const struct layout *from,
 static void review_table(struct tracker *t, struct tracked_table *table)
 {
 	if (layout_is_reported(t->setup)) {
-		table->is_pending = layout_review(&table->layout);
+		table->is_pending =
+			layout_review(&table->layout) ||
+			layout_has_awaited_key(&table->layout, t->setup);
 	} else {
 		table->is_pending = layout_check(&table->layout, NULL) != 0;
 		if (!table->is_pending)

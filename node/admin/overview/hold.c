@@ -64,8 +64,8 @@ static char *next_step(struct overview_builder *o, const struct hold *cause)
 	if (cause->code == ERR_PERMISSION)
 		first = "synodctl doctor  # fix what it reports; then wait, or run: ";
 	else if (cause->code == ERR_EXISTS)
-		first = "synodctl schema pending  # wait for the rebuild; "
-			"deleting the duplicate can lose both rows if capture lags; "
+		first = "synodctl schema pending  # wait for the rebuild, "
+			"or delete the duplicate on the side with the old key; "
 			"to retry now, run: ";
 	else if (cause->code)
 		first = TASK_HINT_PLAN

@@ -382,6 +382,20 @@ static int make_successor(struct reshaping *r, struct err *e)
 	return 0;
 }
 
+/* A mirror's capture must treat keys as ambiguous up to the place of the new
+ * key in its stream (node/task/capture/survivors.c). The side's catalog may be
+ * ahead of that, so only the capture's report counts. */
+static bool awaits_report(const struct reshaping *r,
+			  const Synod__Definition__Side *s)
+{
+	const struct evolve_request *ask = r->v->ask;
+
+	return r->v->env->level >= LEVEL_DEPLOYS && r->v->sync->mirrored_id &&
+	       !s->is_key_widened &&
+	       !(ask->blind & catalog_bit(s->connection_id)) &&
+	       !(ask->shape && ask->shape_at == s->connection_id);
+}
+
 /* Unless the key was only widened, a side with the old key may have had rows
  * that the new one merges. So the last side to migrate is compared with the
  * others. In a mirror, the migrated side is, because its rows must win. */
@@ -393,7 +407,7 @@ static void note_migrated(struct reshaping *r)
 	for (size_t i = 0; i < r->t->n_sides; i++) {
 		Synod__Definition__Side *s = r->t->sides[i];
 
-		if (s->has_old_key &&
+		if (s->has_old_key && !awaits_report(r, s) &&
 		    is_same_key(
 			    match_key(r->t, i, &r->v->sides[i].schema, NULL))) {
 			last = s->is_key_widened ? NULL : s;
