@@ -242,6 +242,7 @@ void waiting_read(const struct kv *kv, void *ctx)
 			r->arg,
 			&(struct task_waiting){
 				.id = l.id,
+				.index = l.index,
 				.lacks_value = l.code == ERR_EXISTS,
 				.is_unfit = l.code == ERR_UNFIT,
 				.is_referred = is_referred(&l, &changes),

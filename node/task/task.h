@@ -145,7 +145,7 @@ struct task_waiting {
 	bool is_early;    /* it is tried again, and not yet */
 	struct bytes changes; /* what its chain comes to, as by ledger_replay */
 	/* Refused for a rule about several rows (ERR_RULE): a digest of what
-	 * was said, and the entry of this letter, or of one behind it. */
+	 * was said. `index` is this letter's entry, or a follower's then. */
 	uint64_t rule, index;
 };
 

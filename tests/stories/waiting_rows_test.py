@@ -1,6 +1,6 @@
-"""Rows that wait for their parent on two targets arrive on both."""
+"""Changes that wait for related rows in the dead-letter queue reach every target."""
 
-from harness import Cluster, Mariadb, Sqlite, Story, main, wait_until
+from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
 
 
 class WaitingRows(Story):
@@ -39,6 +39,31 @@ class WaitingRows(Story):
 
     def test_bidirectional(self):
         self.check("between: [m, a, b]")
+
+    def test_short_a_parent_stays_deleted_while_the_delete_of_its_child_is_queued(self):
+        server = Postgres(self)
+        sides = a, b = server.database("a"), server.database("b")
+        for side in sides:
+            side.sql("CREATE TABLE shop (id int PRIMARY KEY, n int);"
+                     "CREATE TABLE orders (id int PRIMARY KEY, shop int REFERENCES shop);"
+                     "CREATE TABLE line (id int PRIMARY KEY, o int REFERENCES orders, n int);"
+                     "INSERT INTO shop VALUES (1); INSERT INTO orders VALUES (1, 1);"
+                     "INSERT INTO line VALUES (1, 1)")
+        cluster = Cluster(self)
+        cluster.apply(f"synod: 1\nconnections:\n  a: {a.connection()}\n  b: {b.connection()}\n"
+                      "syncs:\n  s: { between: [a, b], tables: [shop, orders, line] }\n")
+        cluster.ctl("sync", "wait", "s")
+        b.sql("ALTER TABLE shop ADD CHECK (n < 9); ALTER TABLE line ADD CHECK (n < 9)")
+        a.sql("UPDATE shop SET n = 9; UPDATE line SET n = 9")
+        self.wait_equal(lambda: len(cluster.dead_letters()), 2)
+
+        # The deletes of the line and the shop are queued, and replayed at once. The line has
+        # blocked the delete of the order, which is retried only after three seconds.
+        a.sql("BEGIN; DELETE FROM line; DELETE FROM orders; DELETE FROM shop; COMMIT")
+        self.wait_equal(lambda: b.sql("SELECT id FROM orders"), [], "the delete of the order")
+        for side in reversed(sides):
+            self.wait_equal(lambda: side.sql("SELECT id FROM shop"), [], f"no shop on {side.name}")
+        self.wait_equal(cluster.dead_letters, [])
 
 
 if __name__ == "__main__":

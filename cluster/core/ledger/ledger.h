@@ -258,6 +258,10 @@ void ledger_replay(const struct kv *kv, const struct ledger_place *p,
  * a newer version. Other elements are left unchanged. */
 void ledger_overtaken(const struct kv *kv, const struct ledger_place *places,
 		      size_t n, bool *out);
+/* Returns the entry that made the row's winning version, or 0 if the ledger has
+ * no record of the row. */
+uint64_t ledger_winner_index(const struct kv *kv, uint32_t table_id,
+			     struct bytes key);
 /* The id of the key's first letter for the connection; 0: it is not parked. */
 uint64_t ledger_parked(const struct kv *kv, uint32_t connection_id,
 		       uint32_t table_id, struct bytes key);

@@ -173,3 +173,19 @@ void ledger_overtaken(const struct kv *kv, const struct ledger_place *places,
 	row_free(r);
 	free(r);
 }
+
+uint64_t ledger_winner_index(const struct kv *kv, uint32_t table_id,
+			     struct bytes key)
+{
+	struct ledger_row *r = mem_alloc(sizeof(*r));
+	struct row_key name;
+
+	row_init(r);
+	row_key_of(&name, table_id, key);
+	row_load(r, kv, &name);
+	const uint64_t index = r->is_known ? r->index : 0;
+
+	row_free(r);
+	free(r);
+	return index;
+}

@@ -196,6 +196,62 @@ bool auto_replay_awaits_resync(struct resync_check *c)
 	return c->is_pending;
 }
 
+static void note_queued_delete(void *arg, const struct task_waiting *w)
+{
+	struct queued_deletes *q = arg;
+	struct change c;
+
+	if (!last_of_chain(w->changes, &c) ||
+	    (c.op != CHANGE_DELETE && c.op != CHANGE_ABSENT))
+		return;
+	if (w->index < q->first_index)
+		q->first_index = w->index;
+	if (w->is_referred && w->index < q->first_resting_index)
+		q->first_resting_index = w->index;
+}
+
+struct winner_read {
+	const struct change *change;
+	uint64_t index;
+};
+
+static void read_winner(const struct kv *kv, void *arg)
+{
+	struct winner_read *r = arg;
+
+	r->index = ledger_winner_index(kv, r->change->table_id, r->change->key);
+}
+
+/* A source deletes the referring rows no later than their parent. Later deletes
+ * do not count, or a stream of conflicts would keep all of them open.
+ *
+ * A delete that was rejected again has the entry of its replay instead of its
+ * own. It counts if this replay has left it out. The next retry has both rows,
+ * unless there are too many for one replay. */
+bool auto_replay_awaits_deletes(struct queued_deletes *q,
+				const struct apply_row *row)
+{
+	const struct task_ports *ports = q->a->ports;
+	struct winner_read winner = {&row->change, 0};
+
+	if (!ports->waiting || !ports->state)
+		return false;
+	if (!q->is_known) {
+		q->is_known = true;
+		q->first_resting_index = UINT64_MAX;
+		for (uint64_t from = 1; from;)
+			from = ports->waiting(ports->ctx, from,
+					      note_queued_delete, q);
+	}
+	if (q->first_index >= row->index)
+		return false;
+	if (q->first_resting_index < row->index &&
+	    q->a->dlq->auto_replay.n_referred <= LIMIT_APPLY_LOAD_ROWS)
+		return true;
+	ports->state(ports->ctx, read_winner, &winner);
+	return winner.index == 0 || q->first_index <= winner.index;
+}
+
 /* A delete that is rejected twice is undone. So its retry waits while the
  * deletes of the referring rows may still come, from a resynchronization or
  * after a skipped backlog. */

@@ -372,18 +372,21 @@ static void name_conflicting_row(const struct apply *a, struct dlq_entry *l,
  * existing row, and keep it. In a replica, or if the row has left this side's
  * filter, auto_replay.c continues to retry.
  *
- * No attempt is final while the referring rows may be stale. auto_replay.c
- * cannot prevent all such attempts: an operator may replay, and the replay of
- * an update sends the winning version, which may be a delete by then. */
+ * No attempt is final while the referring rows may be stale, or their own
+ * deletes may be queued. auto_replay.c cannot prevent all such attempts: an
+ * operator may replay, and the replay of an update sends the winning version,
+ * which may be a delete by then. */
 static void note_referred(const struct apply *a, struct dlq_entry *l,
-			  struct resync_check *resync)
+			  struct resync_check *resync,
+			  struct queued_deletes *deletes)
 {
 	const struct apply_row *row = &a->group.rows[l->row];
 
 	if (l->code != ERR_BUSY)
 		return;
 	if (!row->is_replay || !row->table->is_two_way ||
-	    auto_replay_awaits_resync(resync))
+	    auto_replay_awaits_resync(resync) ||
+	    auto_replay_awaits_deletes(deletes, row))
 		l->existing.len = 0;
 	if (row->is_replay)
 		l->code = ERR_REFERRED;
@@ -483,9 +486,30 @@ bool dlq_commit_notices(struct apply *a)
 	return true;
 }
 
+/* Returns the first entry with a newly rejected row, or UINT64_MAX. A delete of
+ * that row is about to be queued with it. */
+static uint64_t first_rejected_index(const struct apply *a,
+				     const struct apply_rejects *rejects)
+{
+	uint64_t first = UINT64_MAX;
+
+	for (size_t i = 0; i < rejects->n; i++) {
+		const struct apply_reject *r = &rejects->list[i];
+		const struct apply_row *row =
+			&a->group.rows[a->sent_row[r->row]];
+
+		if (r->verdict != APPLY_DIFFERS && !row->is_replay &&
+		    row->index < first)
+			first = row->index;
+	}
+	return first;
+}
+
 void dlq_take_rejects(struct apply *a, const struct apply_rejects *rejects)
 {
 	struct resync_check resync = {.a = a};
+	struct queued_deletes deletes = {
+		.a = a, .first_index = first_rejected_index(a, rejects)};
 	bool *has = letter_rows(a);
 
 	for (size_t i = 0; i < rejects->n; i++) {
@@ -523,7 +547,7 @@ void dlq_take_rejects(struct apply *a, const struct apply_rejects *rejects)
 		value_buf_put(&l->existing, r->existing.data, r->existing.len);
 		if (r->is_link)
 			l->origin = SYNOD__COMMAND__DIFFERENCE__ORIGIN__LINK;
-		note_referred(a, l, &resync);
+		note_referred(a, l, &resync, &deletes);
 		change_take_cargo(&l->existing, task_apart_min(a->spec),
 				  &l->cargo);
 		if (r->existing.len)

@@ -105,6 +105,18 @@ struct resync_check {
 /* Returns true if the target may have stale rows that a resynchronization, or
  * the re-sending of a skipped backlog, has yet to replace. */
 bool auto_replay_awaits_resync(struct resync_check *c);
+/* Caches the queued deletes for one pass over rejected rows. Set only `a`, and
+ * first_index to the first entry that the pass itself queues, or UINT64_MAX. */
+struct queued_deletes {
+	const struct apply *a;
+	bool is_known;
+	uint64_t first_index;
+	uint64_t first_resting_index; /* of those with ERR_REFERRED */
+};
+/* Returns true if the rows that block this replayed delete may have deletes of
+ * their own, which are still queued. */
+bool auto_replay_awaits_deletes(struct queued_deletes *q,
+				const struct apply_row *row);
 
 /* -- move.c: one-way tables ------------------------------------------------ */
 /* Returns true for a MOVE whose source can read the row again. Its dead letter
