@@ -156,7 +156,8 @@ pageTest('250 tables are loaded, searched and verified', async rig => {
   const names = [ODD, ...Array.from({ length: N_TABLES - 1 }, (_, i) => `t${i}`)];
   const tables = `begin; ${names.map(name => `create table "${name}" (id integer primary key, v text);`).join('')} commit;`;
   for (const side of ['erp', 'mart']) rig.sql(side, tables);
-  rig.sql('erp', `insert into "${ODD}" select value, 'x' from generate_series(1, ${N_ROWS}); insert into t248 values (1, 'a');`);
+  rig.sql('erp', `insert into "${ODD}" select value, 'x' from generate_series(1, ${N_ROWS});
+    insert into t248 select value, 'a' from generate_series(1, 9);`);
   // One row at a time, the first table takes minutes.
   define(rig, ['erp', 'mart'], `wide: { from: erp, to: mart, tables: ${JSON.stringify(names)}, initial: { chunk: 1 }, reconcile: off }`);
   const owner = await until('it loads', () => rig.ctl(['sync', 'show', 'wide']).result.find(task => task.loaded > 0)?.node);
@@ -170,7 +171,7 @@ pageTest('250 tables are loaded, searched and verified', async rig => {
   await rig.shoot(page, 'load');
   rig.sql('erp', `delete from "${ODD}" where id > 10`);
   await sees(page, '#load .head', `${N_TABLES} of ${N_TABLES} tables done`);
-  await until('all rows are there', () => rig.sql('mart', `select v from t248; select count(*) from "${ODD}"`) === 'a\n10');
+  await until('all rows are there', () => rig.sql('mart', `select count(*) from t248; select count(*) from "${ODD}"`) === '9\n10');
 
   await tab(page, 'Tables').click();
   await sees(page, '.pager', `1–50 of ${N_TABLES}`);
@@ -193,7 +194,8 @@ pageTest('250 tables are loaded, searched and verified', async rig => {
   await runIt(page);
   await until('it is resynchronized', () => syncOf(rig, 'wide').state === 'running');
 
-  rig.sql('mart', `update t248 set v = '${TAGS.replaceAll("'", "''")}'`);
+  // An edit of one of the last rows written would be repaired before the verification.
+  rig.sql('mart', `update t248 set v = '${TAGS.replaceAll("'", "''")}' where id = 4`);
   await page.getByRole('searchbox').fill('t248');
   await button(page, 't248').click();
   await button(page, 'Verify: table t248').click();
