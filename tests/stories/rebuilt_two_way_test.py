@@ -113,6 +113,26 @@ class RebuildStory(SchemaStory):
         self.b.sql("UPDATE total SET name = 'last' WHERE id = 2; COMMIT")
         self.expect_without_rebuild(("1", "first"), ("2", "last"))
 
+    def update_duplicate_during(self, *migration):
+        """The lock keeps the delete from b. The update of row 2 conflicts with nothing."""
+        self.begin(f"{TOTALS}, (3, 1, 'earlier')")
+        self.b.sql("BEGIN; UPDATE total SET name = 'only b' WHERE id = 3")
+        for statement in migration:
+            self.a.sql(statement)
+        wait_until(lambda: "the key on a is now" in self.cluster.logs(), "the revision")
+        self.b.sql("UPDATE total SET name = 'last' WHERE id = 2; COMMIT")
+
+    def update_deleted_duplicate(self):
+        self.update_duplicate_during("DELETE FROM total WHERE id = 3", SITE_KEY)
+        self.wait_equal(lambda: self.a.value("SELECT name FROM total WHERE site = 2"), "last")
+        self.expect_remaining_row()
+
+    def expect_remaining_row(self):
+        self.expect_equal("the new key")
+        self.expect_finished()
+        self.assertEqual(self.a.sql("SELECT name FROM total WHERE site = 1"), [("first",)])
+        self.assertTrue(self.is_journaled("only b"))
+
     def hold_capture(self):
         self.b.sql(f"INSERT INTO author (name) VALUES ('{LagLink.MARK}')")
         wait_until(self.link.is_holding.is_set, "the capture to lag")
@@ -279,6 +299,9 @@ class OnPostgres(RebuildStory):
     def test_duplicate_from_before_the_migration_is_deleted(self):
         self.delete_earlier_duplicate()
 
+    def test_deleted_duplicate_is_updated(self):
+        self.update_deleted_duplicate()
+
     def test_lagging_delete_precedes_the_key_step(self):
         self.delete_before_the_key_step()
 
@@ -307,6 +330,11 @@ class OnPostgres(RebuildStory):
         self.cluster.restart("n1")
         self.cluster.wait_ready()
         self.release_capture()
+
+    def test_deleted_duplicate_is_updated_during_one_transaction(self):
+        """The delete is then captured by the new key, and may follow the update in the log."""
+        self.update_duplicate_during(f"BEGIN; DELETE FROM total WHERE id = 3; {SITE_KEY}; COMMIT")
+        self.expect_remaining_row()
 
     def test_late_insert_collides(self):
         self.collide_after_the_revision("INSERT INTO total VALUES (3, 1, 'only b')")
@@ -383,6 +411,9 @@ class OnMariadb(RebuildStory):
 
     def test_duplicate_from_before_the_migration_is_deleted(self):
         self.delete_earlier_duplicate()
+
+    def test_deleted_duplicate_is_updated(self):
+        self.update_deleted_duplicate()
 
     def test_lagging_delete_precedes_the_key_step(self):
         self.delete_before_the_key_step()

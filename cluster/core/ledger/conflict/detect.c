@@ -402,7 +402,7 @@ void verdict_claim(struct ledger_turn *t, struct ledger_row *r,
 	cascade_note_change(t, c);
 	difference_note_change(t, r, c);
 	migrated_watch_keys(t, r, c);
-	if (ranking_take_parked(t, r, c))
+	if (ranking_take_parked(t, r, c) || migrated_keep_delete(t, r, c))
 		return;
 	migrated_note_converted(t, r, c);
 	if (r->is_known && proves_row(t, c))

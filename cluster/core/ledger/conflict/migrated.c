@@ -5,6 +5,7 @@
 #include "base/phrase.h"
 #include "cluster/core/alerts/loss.h"
 #include "cluster/core/definitions/migration.h"
+#include "cluster/core/ledger/conflict/detect.h"
 #include "cluster/core/ledger/conflict/open.h"
 #include "cluster/core/ledger/dead_letter/last.h"
 #include "cluster/core/ledger/internal.h"
@@ -248,6 +249,52 @@ bool migrated_take(struct ledger_turn *t, struct ledger_row *r,
 		crown_row(t, r, c, &letter);
 	value_buf_free(&buf);
 	return has_lost;
+}
+
+/* -- deleted duplicates ---------------------------------------------------- */
+static bool may_update_duplicate(const struct ledger_turn *t,
+				 const struct ledger_claim *c)
+{
+	const Synod__Definition__Side *side = catalog_side(t->table, c->maker);
+
+	return side && side->has_old_key && !side->is_key_widened &&
+	       !migrated_is_side(t->table, c->maker) && c->told &&
+	       !c->is_read && !c->told->is_key_changed &&
+	       !image_is_delete(c->image) && !arbitration_is_insert(t, c);
+}
+
+bool migrated_keep_delete(struct ledger_turn *t, struct ledger_row *r,
+			  const struct ledger_claim *c)
+{
+	if (t->w->level < LEVEL_DEPLOYS || !r->is_known || r->is_read ||
+	    !migrated_is_side(t->table, r->maker) ||
+	    !image_is_delete(r->image) || (r->has & maker_bit(c->maker)) ||
+	    !may_update_duplicate(t, c))
+		return false;
+	/* This may be the remaining row, which a capture has looked up. */
+	if (r->is_stored && !c->told->has_before)
+		return false;
+	const struct policy_verdict v = {
+		.is_a_winner = true,
+		.a_stamp_us = r->stamp_us,
+		.rule = "migration",
+		.reason = "the migrated side has removed the row, "
+			  "and another row may have its new key"};
+	struct vvec vector = {.n = 0};
+
+	vvec_raise(&vector, c->maker, t->w->index);
+	journal_add(
+		t, r, c,
+		&(struct journal_verdict){.verdict = &v, .vector = &vector});
+	/* An inherited delete is on its way under the old key. Under the new
+	 * one, it would delete the remaining row. */
+	if (!r->is_stored) {
+		verdict_withhold(t, c);
+		return true;
+	}
+	verdict_dismiss(t, r, c);
+	turn_save(t, r);
+	return true;
 }
 
 /* -- converted values ------------------------------------------------------ */

@@ -30,6 +30,11 @@ bool migrated_may_lose(const struct kv *kv, const struct catalog_table *table,
  * it has replaced the winner, and was saved. */
 bool migrated_take(struct ledger_turn *t, struct ledger_row *r,
 		   const struct ledger_claim *c);
+/* An update from a side that still has the old key loses to the migrated side's
+ * concurrent delete, because it could replace another row with the same new
+ * key. Returns true if the candidate was journaled and needs nothing else. */
+bool migrated_keep_delete(struct ledger_turn *t, struct ledger_row *r,
+			  const struct ledger_claim *c);
 /* Raises a notice if the change may update a row under the key that a rebuild
  * has made up for it. That adds a row to the migrated side. */
 void migrated_watch_keys(const struct ledger_turn *t,

@@ -22,7 +22,8 @@ enum {
 	ROW_CHANGED = -2,
 	ROW_DELETED = -3,
 	ROW_MOVED = -4,
-	ROW_REMOVED = -5
+	ROW_REMOVED = -5,
+	ROW_KEYED = -6
 };
 
 /* What the target has under the key of a row of the group. */
@@ -127,8 +128,8 @@ int overwrite_report_moved(const struct overwrite_check *c, struct err *e);
 bool overwrite_may_collide(const struct apply *a,
 			   const struct connector_table *t);
 bool overwrite_may_collide_any(const struct apply *a);
-/* Returns ERR_EXISTS, which names the table, if a new row of such a side would
- * replace one of the target's. Other errors are the target's. */
+/* Returns ERR_EXISTS, which names the table, if a row of such a side may
+ * replace another one of the target's. Other errors are the target's. */
 int overwrite_check_collisions(const struct overwrite_check *c, struct err *e);
 
 /* -- overwrite_initial.c --------------------------------------------------- */

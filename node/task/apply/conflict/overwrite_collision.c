@@ -1,7 +1,8 @@
 /* Until a side has followed a change to a key that is not just wider, it can
  * give a second row the new key of an existing one. Such a change would replace
  * that row on the migrated side of a mirror, whose rows then win everywhere. So
- * the table is held there, until the other side has the key or is rebuilt. */
+ * the table is held there, until the other side has the key or is rebuilt. The
+ * same applies to an update whose old values are not those of that row. */
 #include <stdlib.h>
 
 #include "base/digest.h"
@@ -61,6 +62,71 @@ static bool was_removed(const struct overwrite *o, const struct change *c)
 		       removal_digest(c->table_id, (struct bytes){0}));
 }
 
+static bool takes_key(const struct apply_row *row)
+{
+	return row->is_insert || row->change.is_key_changed ||
+	       row->change.op == CHANGE_MOVE;
+}
+
+/* Was the update made from a row with other values than these? */
+static bool has_other_base(const struct apply_row *row,
+			   const struct change *other)
+{
+	const Synod__Definition__Table *t = row->table->table;
+	const struct change *c = &row->change;
+	struct value *before =
+		mem_zero(c->n_values + other->n_values + 1, sizeof *before);
+	struct value *there = before + c->n_values;
+	const bool is_known =
+		!change_before(c, before) && !change_values(other, there);
+	bool is_other = false;
+
+	for (uint32_t i = 0; is_known && i < c->n_values &&
+			     i < other->n_values && i < t->n_fields;
+	     i++) {
+		const struct value *was = value_is_told(&before[i])
+						  ? &before[i]
+						  : &row->values[i];
+
+		is_other |= value_is_told(was) && value_is_told(&there[i]) &&
+			    !t->fields[i]->is_retired &&
+			    !t->fields[i]->is_lossy &&
+			    !value_equal(was, &there[i]);
+	}
+	free(before);
+	return is_other;
+}
+
+/* Returns true if row i is an update that no earlier change explains. */
+static bool needs_base(struct overwrite_check *c, size_t i)
+{
+	const struct apply_row *rows = c->a->group.rows, *row = &rows[i];
+	const int field = ROW_KEYED;
+	const bool is_first = overwrite_add_digest(
+		&c->a->conflict->overwrite.written,
+		digest64_seed(&field, sizeof field, apply_row_digest(row)));
+
+	if (!row->change.has_before || row->change.op == CHANGE_DELETE)
+		return false;
+	while (!is_first && i-- > 0)
+		if (apply_is_same_row(&rows[i], row))
+			return has_other_base(row, &rows[i].change);
+	return is_first;
+}
+
+static bool collides(const struct apply_row *row,
+		     const struct overwrite_found *found)
+{
+	struct change existing;
+
+	/* A row that cannot be read exists too. */
+	if (takes_key(row))
+		return found->existing.len || !found->is_read;
+	return found->existing.len &&
+	       !change_decode(value_buf_view(&found->existing), &existing) &&
+	       has_other_base(row, &existing);
+}
+
 static void choose_new_keys(struct overwrite_check *c)
 {
 	struct overwrite *o = &c->a->conflict->overwrite;
@@ -82,7 +148,7 @@ static void choose_new_keys(struct overwrite_check *c)
 				removal_digest(change->table_id,
 					       is_move ? change->old_key
 						       : change->key));
-		if (!(row->is_insert || change->is_key_changed || is_move) ||
+		if (!(needs_base(c, i) || takes_key(row)) ||
 		    was_removed(o, change))
 			continue;
 		if (!c->rows) {
@@ -115,11 +181,10 @@ int overwrite_check_collisions(const struct overwrite_check *c, struct err *e)
 
 	for (size_t i = 0; i < taken.n; i++) {
 		struct overwrite_found *found = &taken.found[i];
+		const struct apply_row *row = &c->a->group.rows[taken.rows[i]];
 
-		/* A row that cannot be read exists too. */
-		if (rc == 0 && (found->existing.len || !found->is_read))
-			rc = report_collision(
-				c->a->group.rows[taken.rows[i]].table, e);
+		if (rc == 0 && collides(row, found))
+			rc = report_collision(row->table, e);
 		value_buf_free(&found->existing);
 	}
 	free(taken.rows);
