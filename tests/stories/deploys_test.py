@@ -1,8 +1,12 @@
 """`schema: mirror` follows migrations in which an object changes its role, or one step depends on
 another. The judges are the servers' own dumps."""
 
+import threading
+
 from harness import Mariadb, Postgres, SqlError, main, wait_until
+from harness.story import DEADLINE_S
 from mirror_test import DROPS, ONE_WAY, TWO_WAY, SchemaStory, dump_rows
+from soak.lab.link import Link
 
 EVENTS = """
 CREATE TABLE event (id int GENERATED ALWAYS AS IDENTITY, day int,
@@ -15,6 +19,20 @@ SHARED_EVENTS = EVENTS.replace("ALWAYS AS IDENTITY", "BY DEFAULT AS IDENTITY")
 FILL = """CREATE TABLE event_2 (LIKE event INCLUDING ALL EXCLUDING IDENTITY);
     INSERT INTO event_2 (id, day) VALUES (100, 21), (101, 22)"""
 ATTACH = "ALTER TABLE event ATTACH PARTITION event_2 FOR VALUES FROM (20) TO (30)"
+
+
+class AdditionLink(Link):
+    """Holds the requests that add a column until `may_pass` is set."""
+
+    def __init__(self, sandbox, port):
+        self.is_holding, self.may_pass = threading.Event(), threading.Event()
+        super().__init__(sandbox, port)
+
+    def intercept(self, data, source, target):
+        if b"ADD COLUMN" in data:
+            self.is_holding.set()
+            self.may_pass.wait(DEADLINE_S)
+        return data
 
 
 class Deploys(SchemaStory):
@@ -321,6 +339,25 @@ class Deploys(SchemaStory):
             INSERT INTO visit VALUES (1, 'home'), (2, 'help')""", ONE_WAY + DROPS)
         self.deploy("""ALTER TABLE visit ALTER n TYPE boolean USING n % 2 = 0;
             UPDATE visit SET page = 'start' WHERE page = 'home'; ALTER TABLE visit DROP n""")
+
+    def test_column_is_dropped_while_it_is_put_back(self):
+        """The leader cannot tell this target's drop from one that Synod has yet to commit."""
+        self.begin("SELECT 1", ONE_WAY + DROPS)
+        self.deploy("ALTER TABLE book ADD lent boolean NOT NULL DEFAULT false")
+        link = AdditionLink(self.sandbox, self.b.server.port)
+        self.cluster.apply(self.define(ONE_WAY + DROPS).replace(
+            self.b.connection(), self.b.connection(port=link.port)))
+        self.b.sql("ALTER TABLE book DROP lent")
+        self.a.sql("UPDATE book SET lent = true")
+        wait_until(link.is_holding.is_set, "the addition")
+        n_logged = len(self.cluster.logs())
+        self.a.sql("ALTER TABLE book DROP lent; UPDATE book SET price = 2")
+        wait_until(lambda: "- lent" in self.cluster.logs()[n_logged:], "the drop")
+        link.may_pass.set()
+        wait_until(lambda: "table_not_followed" in self.cluster.logs()[n_logged:],
+                   "the refusal of the addition's revision")
+        self.expect_equal()
+        self.expect_no_person()
 
     def test_detach_after_a_rename_and_a_new_key(self):
         self.begin(EVENTS, ONE_WAY + DROPS)

@@ -249,6 +249,25 @@ static bool is_name_just_freed(const struct reshaping *r, size_t side,
 		 lookup_field(was, record->name)));
 }
 
+/*
+ * Does only this revision expect the column of an existing field? A concurrent
+ * attempt may just have dropped it, as the source did. If that attempt were
+ * committed instead of this one, nothing would record the added column.
+ */
+static bool is_just_missed(const struct reshaping *r, size_t side,
+			   const Synod__Definition__Column *record)
+{
+	const Synod__Definition__Table *was = r->v->was;
+
+	if (!r->v->sync->mirrored_id || is_approval(r) ||
+	    record->field > was->n_fields)
+		return false;
+	const Synod__Definition__Column *committed =
+		lookup_altered(was->sides[side], record->field - 1);
+
+	return !committed || committed->state != COLUMN_STATE(EXPECTED);
+}
+
 static void add_expected(struct reshaping *r, size_t side,
 			 Synod__Definition__Column *record)
 {
@@ -263,7 +282,8 @@ static void add_expected(struct reshaping *r, size_t side,
 		.is_new = true};
 	int rc = 0;
 
-	if (is_name_just_freed(r, side, record))
+	if (is_name_just_freed(r, side, record) ||
+	    (!found && is_just_missed(r, side, record)))
 		return;
 	if (found) {
 		/* Somebody else may have added and filled it. */
