@@ -4,6 +4,7 @@ import csv
 import json
 
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
+from rebuilt_two_way_test import LagLink
 from soak.lab.redis import Redis
 
 TABLES = ("CREATE TABLE item (id integer PRIMARY KEY, n integer, body text);"
@@ -163,6 +164,19 @@ class Holds(Story):
             self.assertEqual(self.cluster.dead_letters(), [])
             self.resume("orders")
             self.finish(LINES)
+
+    def test_retries_leave_time_for_other_tables_while_capture_lags(self):
+        """Each retry opens a session, which first waits for the target's capture."""
+        link = LagLink(self.sandbox, self.server.port)
+        self.connections["b"] = self.b.connection(port=link.port)
+        self.start("between: [a, b]")
+        self.b.sql(f"INSERT INTO item VALUES (1, 1, '{link.MARK}')")
+        wait_until(link.is_holding.is_set, "the capture to lag")
+        self.b.sql("ALTER TABLE item DROP CONSTRAINT item_pkey")
+        self.a.sql("INSERT INTO item VALUES (2, 2, 'held')")
+        self.pass_marker(self.b)
+        self.assertIn("held for b", self.cluster.run("status").stdout)
+        self.assertEqual(self.cluster.logs().count("event=capture_not_confirmed"), 1)
 
     def test_a_delete_waits_for_held_children(self):
         self.start_family("between: [a, b]", "")

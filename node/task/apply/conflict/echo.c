@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "connectors/interface/connector.h"
 #include "node/task/apply/conflict/internal.h"
+#include "node/task/apply/read/read.h"
 #include "node/task/apply/target/target.h"
 #include "proto/codec.h"
 #include "proto/counter.h"
@@ -213,9 +214,21 @@ static void begin_wait(struct apply *a, unsigned n_echoes)
 
 	echo->opened_wall_us = a->ports->wall_us(a->ports->ctx);
 	echo->scanned_index = apply_decided(a);
-	echo->deadline_us = apply_now(a) + CAPTURE_WAIT_US;
+	echo->begun_us = apply_now(a);
+	echo->deadline_us = echo->begun_us + CAPTURE_WAIT_US;
 	echo->next_write_us = 0;
 	echo->n_awaited = n_echoes;
+}
+
+/* Retrying a held table begins another wait. If that were due at the end of
+ * this one, the task would write nothing for as long as the capture lags. */
+static void end_wait(struct apply *a, bool has_timed_out)
+{
+	struct apply_echo *echo = &a->conflict->echo;
+
+	echo->deadline_us = 0;
+	echo->has_timed_out = has_timed_out;
+	holding_delay_retry(a, apply_now(a) - echo->begun_us);
 }
 
 void echo_expect_capture(struct apply *a)
@@ -292,12 +305,10 @@ static void check_batch(void *arg, const Synod__Command__Batch *batch)
 	    (echo->scanned_index < a->announcement.index &&
 	     batch->time_us < echo->opened_wall_us - CLOCK_SKEW_US))
 		return;
-	if (ends_wait(a, batch)) {
-		echo->deadline_us = 0;
-		echo->has_timed_out = false;
-	} else if (has_backlog(a, codec_bytes(batch->changes))) {
+	if (ends_wait(a, batch))
+		end_wait(a, false);
+	else if (has_backlog(a, codec_bytes(batch->changes)))
 		echo->deadline_us = apply_now(a) + CAPTURE_WAIT_US;
-	}
 }
 
 /* Gives the capture of an idle database something to report. */
@@ -328,8 +339,7 @@ int echo_await_capture(struct apply *a, struct err *e)
 	if (!echo->deadline_us)
 		return 0;
 	if (apply_now(a) >= echo->deadline_us) {
-		echo->deadline_us = 0;
-		echo->has_timed_out = true;
+		end_wait(a, true);
 		log_event(LOG_INFO, "capture_not_confirmed", "connection=%s",
 			  LOG_Q(catalog_name(a->spec->catalog,
 					     apply_connection(a), "")));

@@ -84,7 +84,7 @@ struct apply_echo {
 	uint64_t blind_index;
 	/* The wait for the target's capture. */
 	int64_t deadline_us; /* 0: it is over */
-	int64_t opened_wall_us, next_write_us;
+	int64_t begun_us, opened_wall_us, next_write_us;
 	uint64_t scanned_index;
 	unsigned n_awaited; /* batches with an echo that end it */
 	bool has_timed_out;

@@ -274,6 +274,12 @@ bool holding_is_retry_due(const struct apply *a)
 	       apply_now(a) >= a->read->holding.retry_us;
 }
 
+void holding_delay_retry(struct apply *a, int64_t by_us)
+{
+	if (a->read->holding.retry_us)
+		a->read->holding.retry_us += by_us;
+}
+
 int holding_retry(struct apply *a, struct err *e)
 {
 	struct table_holding *h = &a->read->holding;

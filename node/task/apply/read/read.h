@@ -70,6 +70,9 @@ bool holding_take_error(struct apply *a, const struct err *e);
  * error of the log. */
 int holding_step(struct apply *a, const uint64_t *floor, struct err *e);
 bool holding_is_retry_due(const struct apply *a);
+/* Leaves the other tables their time between two retries, if the task could not
+ * write for so long. */
+void holding_delay_retry(struct apply *a, int64_t by_us);
 /* Takes all failed tables back, and returns ERR_CLOSED. */
 int holding_retry(struct apply *a, struct err *e);
 /* Returns true if the target was closed a moment ago because of a hold. */
