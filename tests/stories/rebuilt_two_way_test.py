@@ -13,6 +13,7 @@ from soak.lab.link import Link
 TOTALS = """CREATE TABLE total (id int PRIMARY KEY, site int NOT NULL, name text);
     INSERT INTO total VALUES (1, 1, 'first'), (2, 2, 'second')"""
 SITE_KEY = "ALTER TABLE total DROP id, ADD PRIMARY KEY (site)"
+THREE_WAY = TWO_WAY.replace("[a, b]", "[a, b, c]")
 
 
 class LagLink(Link):
@@ -36,6 +37,8 @@ class RebuildStory(SchemaStory):
 
     def define(self, shape, **options):
         text = super().define(shape, **options)
+        if shape.startswith(THREE_WAY):
+            text = text.replace("syncs:", f"  c: {self.c.connection(**options)}\nsyncs:")
         return text.replace(self.b.connection(),
                             self.b.connection(port=self.link.port)) if self.link else text
 
@@ -43,6 +46,7 @@ class RebuildStory(SchemaStory):
         # The key range of a MariaDB side is a setting of its server.
         self.open(self.server(self), self.server(self) if self.server is Mariadb else None)
         self.a.sql(schema)
+        self.c = self.a.server.database("c") if shape.startswith(THREE_WAY) else None
         self.link = LagLink(self.sandbox, self.b.server.port) if may_lag else None
         self.start(shape)
         self.expect_equal()
@@ -137,8 +141,8 @@ class RebuildStory(SchemaStory):
         self.b.sql(f"INSERT INTO author (name) VALUES ('{LagLink.MARK}')")
         wait_until(self.link.is_holding.is_set, "the capture to lag")
 
-    def hold_duplicate(self):
-        self.change_key_during("INSERT INTO total VALUES (3, 1, 'only b')", may_lag=True)
+    def hold_duplicate(self, **options):
+        self.change_key_during("INSERT INTO total VALUES (3, 1, 'only b')", may_lag=True, **options)
         wait_until(lambda: "wait for the rebuild" in self.cluster.run("status").stdout, "the hold")
         self.hold_capture()
 
@@ -148,8 +152,8 @@ class RebuildStory(SchemaStory):
         self.expect_without_rebuild(("1", "first"), ("2", "last"))
         self.wait_equal(lambda: self.a.value("SELECT count(*) FROM author"), "3")
 
-    def delete_before_the_key_step(self, is_killed=False):
-        self.hold_duplicate()
+    def delete_before_the_key_step(self, is_killed=False, **options):
+        self.hold_duplicate(**options)
         self.b.sql("DELETE FROM total WHERE id = 3")
         self.wait_equal(lambda: dump_schema(self.b), dump_schema(self.a), "the key step")
         # The revision for this column reads the catalog of b.
@@ -303,10 +307,12 @@ class OnPostgres(RebuildStory):
         self.update_deleted_duplicate()
 
     def test_lagging_delete_precedes_the_key_step(self):
-        self.delete_before_the_key_step()
+        """The step may follow a 15 s wait for the capture. With only two sides, a rebuild would
+        begin after 20 s and could overtake it."""
+        self.delete_before_the_key_step(shape=THREE_WAY + DROPS)
 
     def test_lagging_delete_is_read_after_a_kill(self):
-        self.delete_before_the_key_step(is_killed=True)
+        self.delete_before_the_key_step(is_killed=True, shape=THREE_WAY + DROPS)
 
     def test_lagging_delete_precedes_a_manual_key_change(self):
         self.migrate_both_by_hand()
