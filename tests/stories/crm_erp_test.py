@@ -545,8 +545,10 @@ class CrmErp(Story):
         self.crm.add_line(deal, "NUT-8", 1, 5)
         self.win(deal)
         self.start()
-        self.wait_equal(lambda: ["did not store" in letter["text"] for letter
-                                 in self.cluster.dead_letters()], [True])
+        # A second read of the deal may be queued behind the rejected one.
+        self.wait_equal(lambda: ["did not store" in letter["text"]
+                                 for letter in self.cluster.dead_letters()
+                                 if not letter.get("behind_id")], [True])
         self.wait_letter("field lines; it has another value; correct it")
         self.cluster.ctl("dlq", "discard", "--all", "-y")
         self.wait_equal(self.cluster.dead_letters, [])
