@@ -291,7 +291,11 @@ class Erase(EraseStory):
 
         b.sql("INSERT INTO badge VALUES (7)")
         receipt = self.erase("--table", "person", "--key", "7", code=PENDING)
-        self.assertIn("the delete was rejected; see synodctl dlq list s,", str(receipt))
+        self.assertIn(("b", "public.person", "still there"),
+                      [(i["system"], i["table"], i["state"]) for i in receipt["result"]])
+        # The dead letter does not exist while it is being replayed.
+        wait_until(lambda: "the delete was rejected; see synodctl dlq list s," in self.cluster.run(
+            "erasure", "show", receipt["summary"]["id"], "-o", "json").stdout, "the reason")
         self.assertEqual(self.showing("log rows -n 1000"), [])
         b.sql("DELETE FROM badge")
         self.finished(self.erase("--table", "person", "--key", "7", "--within", "0s"))
