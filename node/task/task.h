@@ -144,8 +144,8 @@ struct task_waiting {
 	bool is_referred; /* it was tried again, and others still refer to it */
 	bool is_early;    /* it is tried again, and not yet */
 	struct bytes changes; /* what its chain comes to, as by ledger_replay */
-	/* Refused for a rule about several rows (ERR_RULE): a digest of what
-	 * was said. `index` is this letter's entry, or a follower's then. */
+	/* `index` is this letter's log entry. For ERR_RULE, it may be that of
+	 * one queued behind it, and `rule` is a digest of the error text. */
 	uint64_t rule, index;
 };
 
